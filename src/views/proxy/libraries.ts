@@ -19,6 +19,8 @@ export interface Library {
    * it got that error. Only such a client gets the error after retention has passed its offset.
    */
   readonly reportsLoss?: true;
+  /** True if it repeats a Fetch at the leader after a follower has answered `OFFSET_OUT_OF_RANGE`. */
+  readonly retriesAtLeader?: true;
   /** True if it is known to fetch at its commit without first comparing that commit with the log's start. */
   readonly trustsCommit?: true;
   /** True if it sends JoinGroup and SyncGroup on a connection of their own. */
@@ -31,7 +33,14 @@ export interface Library {
 
 /** Matched against `client.software.name`. The first matching row wins. */
 const LIBRARIES: readonly (Library & { readonly software: RegExp })[] = [
-  { software: /^apache-kafka-java$/, marker: 'commit', codecs: 'all', reportsLoss: true, rebootstraps: true },
+  {
+    software: /^apache-kafka-java$/,
+    marker: 'commit',
+    codecs: 'all',
+    reportsLoss: true,
+    retriesAtLeader: true,
+    rebootstraps: true,
+  },
   // With this name, an application declares that it has set `enable.auto.offset.store=false`, so control records don't
   // advance its commits. The name also matches the next row, so a Winnow replica without this row stays safe.
   { software: /^librdkafka-manual-store$/, marker: 'commit', codecs: 'lz4', reportsLoss: true },

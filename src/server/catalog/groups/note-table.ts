@@ -150,7 +150,13 @@ export class NoteTable {
   #add(note: StartNote, row: SqlRow): void {
     if (row['state'] === 'new') return this.#index(note, note);
     const { beganAtFloor, floor } = readFloorNote(row);
-    const fetch = { ...note, offset: beganAtFloor ? floor : (note.log?.start ?? 0), isFirst: true, connection: '' };
+    const fetch = {
+      ...note,
+      offset: beganAtFloor ? floor : (note.log?.start ?? 0),
+      isFirst: true,
+      isListed: true,
+      connection: '',
+    };
     this.put(afterFetch(note, fetch, 1, { nowMs: this.nowMs, retentionMs: undefined }));
   }
 

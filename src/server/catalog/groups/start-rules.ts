@@ -35,17 +35,21 @@ export interface NotedFetch {
   readonly partition: number;
   readonly offset: number;
   readonly isFirst: boolean;
+  /** True if a ListOffsets on the same connection has led to this offset. */
+  readonly isListed: boolean;
   readonly connection: string;
 }
 
 /**
  * What came of a due commit. `saved`: Winnow has committed `offset`. `found`: the group has committed by itself, and
  * `offset` is undefined if that commit is in an open transaction. `refused`: trying again won't help.
+ * `needless`: a non-member can't renew the commit, because the group has members.
  */
 export type CommitOutcome =
   | { readonly is: 'saved'; readonly offset: number }
   | { readonly is: 'found'; readonly offset: number | undefined }
-  | { readonly is: 'refused' | 'retry' };
+  | { readonly is: 'refused' | 'retry' }
+  | { readonly is: 'needless' };
 
 export function renewMsOf(retentionMs: number | undefined): number {
   return Math.min((retentionMs ?? DEFAULT_RETENTION_MS) / RENEWALS_PER_RETENTION, RENEW_MS_MAX);
@@ -94,7 +98,8 @@ export function afterFetch(before: StartNote, fetch: NotedFetch, unstarted: numb
   if (note.due !== undefined || !needsCommit(note, fetch, times)) return note;
   const unsavedAtMs = note.savedAtMs === undefined ? nowMs : note.unsavedAtMs;
   if (note.connection === undefined && !isRenewedByWinnow(note)) return { ...note, unsavedAtMs };
-  const fromMs = Math.max(nowMs, note.hasRivals ? note.askedAtMs + SHARED_START_MS : 0);
+  const sinceMs = note.missingStarts ? nowMs : note.askedAtMs;
+  const fromMs = Math.max(nowMs, note.hasRivals && note.basis === 'fetch' ? sinceMs + SHARED_START_MS : 0);
   return { ...note, unsavedAtMs, due: { fromMs, untilMs: fromMs + COMMIT_DUE_MS } };
 }
 
@@ -109,15 +114,23 @@ function withStart(note: StartNote, fetch: NotedFetch, unstarted: number, nowMs:
   if (!fetch.isFirst) return note;
   if (awaitsStart(note)) {
     const others = Object.entries(note.lookups ?? {}).filter(([connection]) => connection !== fetch.connection);
+    // A non-member may only have asked, and the Fetch may be that of another program which has merely reconnected.
+    const isInDoubt = !note.isMember && note.isShared && !fetch.isListed;
     return {
       ...note,
-      offset: Math.min(fetch.offset, ...others.map(([, offset]) => offset)),
+      offset: Math.min(
+        isInDoubt ? (note.log?.start ?? 0) : Infinity,
+        fetch.offset,
+        ...others.map(([, offset]) => offset),
+      ),
+      missingStarts: note.isMember ? 0 : unstarted - 1,
       lookups: undefined,
       startsUntilMs: nowMs + START_MS,
       hasRivals: note.hasRivals === true || unstarted > 1,
       isShared: note.isShared || note.connection === undefined,
     };
   }
+  if (note.missingStarts && note.savedAtMs === undefined) note = { ...note, missingStarts: note.missingStarts - 1 };
   // A group that has started alone isn't lowered by a Fetch that a newer group explains.
   const mayBeOwn = nowMs < (note.startsUntilMs ?? 0) && (note.hasRivals || unstarted === 0);
   if (!mayBeOwn || fetch.offset >= note.offset!) return note;
@@ -132,7 +145,16 @@ function needsCommit(note: StartNote, { isFirst }: NotedFetch, { nowMs, retentio
   return note.needsRenewal && hasNoMatch && nowMs >= note.savedAtMs + renewMsOf(retentionMs) / 2;
 }
 
-export function afterCommit(note: StartNote, outcome: CommitOutcome, nowMs: number): StartNote {
+/** If fewer programs have fetched than have asked, a non-member may be the one that has only asked. */
+export function dueOffsetOf({ basis, offset, missingStarts, log }: StartNote): number {
+  return basis === 'fetch' && missingStarts ? Math.min(offset!, log?.start ?? 0) : offset!;
+}
+
+export function afterCommit(
+  note: StartNote,
+  outcome: Exclude<CommitOutcome, { is: 'needless' }>,
+  nowMs: number,
+): StartNote {
   const saved = { ...note, basis: 'commit', savedAtMs: nowMs, unsavedAtMs: undefined, due: undefined } as const;
   const again = { fromMs: nowMs, untilMs: nowMs + COMMIT_DUE_MS, isTried: true } as const;
   switch (outcome.is) {

@@ -12,6 +12,7 @@ import {
   afterFetch,
   awaitsStart,
   type CommitOutcome,
+  dueOffsetOf,
   isDue,
   isRenewedByWinnow,
   type NotedFetch,
@@ -35,6 +36,8 @@ export interface OffsetFetch extends Pick<Times, 'retentionMs'> {
   readonly partitions: readonly AskedPartition[];
   /** True if it is Winnow's own request, for a member that is already reading. */
   readonly isRunning: boolean;
+  /** True if the client has joined the group, or has sent a heartbeat, on this very connection. */
+  readonly hasJoined?: boolean;
 }
 
 /** One partition of a ListOffsets request. `logStart` is the answer, if the connection has asked for nothing else. */
@@ -64,10 +67,14 @@ export function noteOffsetFetch(fetch: OffsetFetch): NoteStep<(number | undefine
 }
 
 function answer(table: NoteTable, fetch: OffsetFetch, asked: AskedPartition): number | undefined {
-  const { asker, isRunning, retentionMs } = fetch;
+  const { isRunning, retentionMs } = fetch;
   const { topic, partition, log } = asked;
-  const notes = table.ofGroup(asker.groupDigest, topic, partition);
-  const own = notes.find(({ client }) => client === asker.client);
+  const notes = table.ofGroup(fetch.asker.groupDigest, topic, partition);
+  const own = notes.find(({ client }) => client === fetch.asker.client);
+  // A monitor may have a member's client id, and leaves again. So the note keeps the member's own connection.
+  const { connection, isMember, needsRenewal } =
+    own?.isMember && own.connection && !fetch.hasJoined ? own : fetch.asker;
+  const asker = { ...fetch.asker, connection, isMember, needsRenewal };
   const commit = commitOf(asked.stored);
   // Whoever may describe a group can make a note, so another principal's note counts only if it is a member's.
   const unsaved = notes
@@ -79,9 +86,8 @@ function answer(table: NoteTable, fetch: OffsetFetch, asked: AskedPartition): nu
   const began = notes.find((note) => note.began !== undefined)?.began;
   const due = own !== undefined && isDue(own, table.nowMs) ? own.due : undefined;
   const fresh = { ...asker, topic, partition, askedAtMs: table.nowMs, due, offset };
-  // The partition has a new owner, for which no earlier member may commit any more.
-  if (asker.isMember && !isRunning) for (const note of notes) if (note !== own) table.remove(note);
   if (commit !== undefined && offset === commit) {
+    if (asker.isMember) removeFormerNotes(table, fresh);
     const isKnown = own?.basis === 'commit' && own.connection === asker.connection;
     // A commit is at least as young as the one that it has replaced.
     const youngAsMs = own?.savedAtMs ?? 0;
@@ -99,6 +105,23 @@ function answer(table: NoteTable, fetch: OffsetFetch, asked: AskedPartition): nu
     table.put({ ...fresh, basis, hasRivals: asked.isEarly === true, log, lookups: own?.lookups, due: undefined });
   }
   return offset;
+}
+
+/**
+ * Call it once the partition has a commit. A member may ask about partitions that other members read, so only the
+ * notes of clients that have gone, or whose commits failed, are known to be outdated.
+ */
+function removeFormerNotes(
+  table: NoteTable,
+  own: Pick<StartNote, 'groupDigest' | 'topic' | 'partition' | 'client'>,
+): void {
+  for (const note of table.ofGroup(own.groupDigest, own.topic, own.partition)) {
+    const isOutdated =
+      note.connection === undefined
+        ? !isRenewedByWinnow(note)
+        : note.unsavedAtMs !== undefined && !isDue(note, table.nowMs);
+    if (note.client !== own.client && isOutdated) table.remove(note);
+  }
 }
 
 /** True if the client asks again while its first commit is on its way, as after an early rebalance. */
@@ -168,7 +191,11 @@ export function takeDueCommits(hasConnection: (id: string) => boolean, attempt: 
         const { attempt: earlier, fromMs, retryAtMs = fromMs } = note.due!;
         const isOurs = note.connection === undefined ? isRenewedByWinnow(note) : hasConnection(note.connection);
         if (!isOurs || earlier !== undefined || nowMs < retryAtMs) return [];
-        return { ...note, due: { fromMs, untilMs: nowMs + COMMIT_TAKEN_MS, attempt, isTried: true as const } };
+        return {
+          ...note,
+          offset: dueOffsetOf(note),
+          due: { fromMs, untilMs: nowMs + COMMIT_TAKEN_MS, attempt, isTried: true as const },
+        };
       });
       for (const note of taken) table.put(note);
       return { due: new Set(due.map(noteKeyOf)), taken };
@@ -188,7 +215,10 @@ export function noteOutcomes(
       for (const [at, { groupDigest, topic, partition, client, due }] of taken.entries()) {
         const note = table.ofGroup(groupDigest, topic, partition).find((one) => one.client === client);
         if (note === undefined || note.due?.attempt !== due!.attempt) continue;
-        table.put(afterCommit({ ...note, ...membership }, outcomes[at]!, table.nowMs));
+        const outcome = outcomes[at]!;
+        if (outcome.is === 'saved') removeFormerNotes(table, note);
+        if (outcome.is === 'needless') table.remove(note);
+        else table.put(afterCommit({ ...note, ...membership }, outcome, table.nowMs));
       }
     },
   };
@@ -204,7 +234,10 @@ export function noteClose(
       for (const { groupDigest, topic, connection, isMember } of asked) {
         for (const note of table.ofGroup(groupDigest, topic)) {
           if (note.connection !== connection) continue;
-          table.put(afterClose({ ...note, isMember: note.isMember || isMember }, hasLeft, table.nowMs));
+          const closed = afterClose({ ...note, isMember: note.isMember || isMember }, hasLeft, table.nowMs);
+          // The client has asked for a commit, and has left without a Fetch. It was a tool with a common client id.
+          if (hasLeft && closed.isShared && closed.savedAtMs === 0 && isRenewedByWinnow(closed)) table.remove(note);
+          else table.put(closed);
         }
       }
     },

@@ -142,14 +142,18 @@ export class FetchSide implements FollowsFetches {
   }
 
   async #hold(call: FetchCall, request: FetchRequest, unsure: ReadonlyMap<RequestedPartition, Reading>): Promise<void> {
-    const { keeper, clock, confirmLogin, lendDuring } = this.#options;
+    const { keeper, clock, client, confirmLogin, lendDuring } = this.#options;
     await confirmLogin();
     const reader = call.reader();
     const isUnfiltered = reader.is === 'named' && reader.filter === null;
+    // Without a principal, a client id is all that links a Fetch to a group. So a client without rights must not count.
+    const topics = client.principal === undefined ? [...new Set([...unsure.values()].map(({ topic }) => topic))] : [];
+    const rights = topics.length > 0 ? await call.mayRead(topics) : undefined;
     const checked = new Map<Reading, number>();
     for (const [asked, reading] of unsure) {
       if (reading.held !== undefined) continue;
-      const needsNoCheck = isUnfiltered && keeper.viewNamed(reading.topic) === undefined;
+      const needsNoCheck =
+        (isUnfiltered && keeper.viewNamed(reading.topic) === undefined) || rights?.get(reading.topic) === 'denied';
       if (needsNoCheck || (reading.hasMatch && !reading.isFirst))
         reading.checkAtMs = clock.nowMs() + renewMsOf(keeper.retentionMs);
       else
@@ -173,8 +177,8 @@ export class FetchSide implements FollowsFetches {
   #check(offsets: ReadonlyMap<Reading, number>): void {
     const { keeper, clock } = this.#options;
     const { retentionMs } = keeper;
-    const fetches = Array.from(offsets, ([{ topic, partition, isFirst }, offset]) => {
-      return { topic, partition, isFirst, offset, connection: this.#id };
+    const fetches = Array.from(offsets, ([{ topic, partition, isFirst, listedEnd }, offset]) => {
+      return { topic, partition, isFirst, isListed: offset === listedEnd, offset, connection: this.#id };
     });
     const noting = keeper.run(noteFetches(this.#noted, fetches, retentionMs)).catch(keeper.options.onFault);
     for (const [at, [reading, offset]] of [...offsets].entries()) {

@@ -23,6 +23,9 @@ const COMMIT = withVersions(OFFSET_COMMIT, 2, 9);
 
 export const FORBIDDEN: readonly number[] = [KAFKA_ERRORS.groupForbidden, KAFKA_ERRORS.topicForbidden];
 
+/** Says why a client must repeat its OffsetFetch. */
+export class Unanswered extends Error {}
+
 export interface FoundCommit extends Commit, NamedPartition {
   readonly leaderEpoch: number;
   /** `unstableCommit` if an open transaction is about to replace the commit. */
@@ -30,7 +33,7 @@ export interface FoundCommit extends Commit, NamedPartition {
 }
 
 /** One due commit: what to write, or what has come of it without a write. */
-export type PlannedCommit = Omit<FoundCommit, 'error'> | CommitOutcome;
+export type PlannedCommit = (Omit<FoundCommit, 'error'> & { readonly isRenewal?: boolean }) | CommitOutcome;
 
 /** Returns the commits by {@link keyOf}. Without `partitions`, it returns all that the group has. */
 export function readCommits(
@@ -69,7 +72,7 @@ function planCommit(note: StartNote, stored: FoundCommit | undefined, hasCommitt
   const own = { ...stored, offset: BigInt(note.offset!), leaderEpoch: -1, metadata: metadataOf(stored) };
   // With Winnow's own principal, a Fetch of another program could bring back a group that somebody has deleted.
   if (commit === undefined) return note.connection === undefined ? { is: 'refused' } : own;
-  if (isRenewal && commit === note.offset) return stored;
+  if (isRenewal && commit === note.offset) return { ...stored, isRenewal };
   const isWinnows = commit === note.began && !stored.metadata && !hasCommitted;
   const isLowered = !isRenewal && isWinnows && note.offset! < commit;
   return isLowered ? own : { is: 'found', offset: commit };
@@ -91,6 +94,7 @@ export async function writeCommits(
   return planned.map((one) => {
     if ('is' in one) return one;
     const error = errors.get(keyOf(one));
+    if (error === KAFKA_ERRORS.unknownMember && committer.member === '' && one.isRenewal) return { is: 'needless' };
     return error === KAFKA_ERRORS.none ? { is: 'saved', offset: Number(one.offset) } : failureOf(error);
   });
 }

@@ -54,7 +54,7 @@ export interface ClientOfConnection {
 }
 
 /** The topic names that Kafka allows. Checked because names go into the catalog, which can't store every string. */
-const TOPIC_NAME = /^[\w.-]{1,249}$/;
+export const TOPIC_NAME = /^[\w.-]{1,249}$/;
 
 const MISSING_ACLS_SHOWN = 64;
 

@@ -8,7 +8,7 @@ import { renewMsOf } from '../../../server/catalog/groups/start-rules.js';
 import { type AskedPartition, noteClose, noteOffsetFetch } from '../../../server/catalog/groups/start-steps.js';
 import { isDefaultClientId } from '../../../config/client-ids.js';
 import type { Clock } from '../../../core/clock.js';
-import { GROUPS_PER_CONNECTION_MAX } from '../../../core/limits/start-limits.js';
+import { GROUPS_PER_CONNECTION_MAX, UNFILTERED_TOPICS_MAX } from '../../../core/limits/start-limits.js';
 import { describeGroups } from '../../../connectors/kafka/client/group-members.js';
 import { type SendRequest, VERSIONS, type Versions } from '../../../connectors/kafka/client/requests.js';
 import { commitOf } from '../../../connectors/kafka/floor.js';
@@ -21,7 +21,7 @@ import { memberGroup, type Request } from '../request.js';
 import type { ViewCall } from '../views/bases.js';
 import type { GroupConnection } from './due-commits.js';
 import { type FoundCommit, readCommits } from './group-commits.js';
-import type { ClientOfConnection, GroupKeeper } from './group-keeper.js';
+import { type ClientOfConnection, type GroupKeeper, TOPIC_NAME } from './group-keeper.js';
 import { type Member, readMembership, type ReadsMembership } from './membership.js';
 
 export interface GroupSideOptions {
@@ -130,8 +130,14 @@ export class GroupSide implements GroupConnection {
     const named = this.#name(group);
     if (named === undefined || (this.#groups.size > 1 && this.memberOf(group) === undefined)) return false;
     named.reviewAtMs ??= this.options.clock.nowMs() + renewMsOf(undefined);
-    for (const topic of topics) if (!this.isFiltered(topic, group)) named.unfiltered.add(topic);
+    for (const topic of topics.filter((name) => TOPIC_NAME.test(name) && !this.isFiltered(name, group)))
+      if (named.unfiltered.size < UNFILTERED_TOPICS_MAX) named.unfiltered.add(topic);
     return true;
+  }
+
+  hasAsked(group: string, topic: string): boolean {
+    const { noted, unfiltered } = this.#groups.get(group)!;
+    return noted.has(topic) || unfiltered.has(topic);
   }
 
   /** Returns each partition's offset for the client, or undefined if the catalog fails. Call {@link noteTopics} first. */
@@ -163,7 +169,8 @@ export class GroupSide implements GroupConnection {
       named.commits.set(key, commitOf(stored) === undefined ? undefined : named.commits.get(key));
     }
     const { retentionMs } = keeper;
-    const offsets = await keeper.run(noteOffsetFetch({ asker, partitions, isRunning, retentionMs }));
+    const hasJoined = named.hasBeenMember;
+    const offsets = await keeper.run(noteOffsetFetch({ asker, partitions, isRunning, hasJoined, retentionMs }));
     if (!asker.isMember) keeper.late.update(asker, partitions, offsets !== undefined);
     // A review also mends a note that a restore has removed, or that lost its connection in an outage.
     named.reviewAtMs = offsets === undefined ? 0 : clock.nowMs() + renewMsOf(retentionMs);

@@ -10,9 +10,7 @@
  * Tools are told only 2 and 3. Nobody is told Winnow's own metadata, which a program might parse or commit again.
  */
 import type { AskedPartition } from '../../../server/catalog/groups/start-steps.js';
-import type { StoredView } from '../../../server/catalog/views/view.js';
-import { asRefusal, Refusal } from '../../../core/error-codes.js';
-import { REPLY_HELD_MS_MAX } from '../../../core/limits/start-limits.js';
+import { NEW_PARTITIONS_MAX, REPLY_HELD_MS_MAX } from '../../../core/limits/start-limits.js';
 import { commitOf, FLOOR_PREFIX, floorOf, nextOffsetOf, RESET_MARK } from '../../../connectors/kafka/floor.js';
 import { KAFKA_ERRORS } from '../../../connectors/kafka/protocol/error-codes.js';
 import type { ValueOf } from '../../../connectors/kafka/protocol/fields.js';
@@ -23,8 +21,9 @@ import { keyOf } from '../fetch-messages.js';
 import type { HandledCall } from '../handling.js';
 import { libraryOf } from '../libraries.js';
 import { findBases } from '../views/bases.js';
-import { FORBIDDEN, type FoundCommit, readCommits } from './group-commits.js';
+import { Unanswered } from './group-commits.js';
 import type { GroupSide } from './group-side.js';
+import { findSourceCommits } from './source-commits.js';
 
 type Reply = ValueOf<typeof OFFSET_FETCH_FULL.reply>;
 type Topic = Reply['topics'][number];
@@ -32,9 +31,6 @@ type Stored = ReturnType<Topic['partitions']['decode']>[number];
 
 /** The offsets that replace those of the broker's reply, by {@link keyOf}. */
 type Answers = ReadonlyMap<string, number>;
-
-/** Why the client must ask again. */
-class Unanswered extends Error {}
 
 /** Returns undefined if the reply stays as it is. A message that can't be parsed stays, so the broker's error shows. */
 export async function answerOffsetFetch(call: HandledCall, body: Buffer): Promise<Uint8Array | undefined> {
@@ -113,18 +109,15 @@ async function answerConsumer(
     const maySwitch = view !== undefined && !topics.has(view.topic) && bare.length > 0;
     const [logs, sources] = await Promise.all([
       commits.length > 0 && (isRaised || lacking.length > 0) ? rangesOf(call, side, topic) : [],
-      maySwitch ? readSourceCommits(side, group, view, bare) : undefined,
+      maySwitch ? findSourceCommits(side, group, view, bare) : undefined,
     ]);
     for (const stored of logs === undefined ? [] : commits) {
-      const source = sources?.get(keyOf({ topic: view!.topic, index: stored.index }));
+      if (logs!.length > 0 && stored.index >= logs!.length + NEW_PARTITIONS_MAX) continue;
+      const found = sources?.commits.get(keyOf({ topic: view!.topic, index: stored.index }));
       const log = logs![stored.index];
-      asked.push({
-        topic,
-        partition: stored.index,
-        stored,
-        log,
-        source: source && { topic: source.topic, stored: source },
-      });
+      const logStart = { offset: BigInt(log?.start ?? 0), metadata: '' };
+      const source = found && { topic: found.topic, stored: sources!.isSwitch ? found : logStart };
+      asked.push({ topic, partition: stored.index, stored, log, source });
     }
   }
   if (asked.length === 0) return undefined;
@@ -160,7 +153,7 @@ async function answerConsumer(
   return answers;
 }
 
-/** Returns undefined for a view whose source topic is gone, or is one that the client may not know about. */
+/** Returns undefined for a view whose offsets the client may not know. */
 async function rangesOf(
   call: HandledCall,
   side: GroupSide,
@@ -172,35 +165,4 @@ async function rangesOf(
   if (view !== undefined && (bases.get(topic)?.error ?? KAFKA_ERRORS.topicForbidden) === KAFKA_ERRORS.topicForbidden)
     return undefined;
   return logs.map((log) => log && { start: log.start, end: log.end });
-}
-
-/** A private view's reader may have lost its right on the source topic, so Winnow's own principal asks first. */
-async function readSourceCommits(
-  side: GroupSide,
-  group: string,
-  view: StoredView,
-  bare: readonly Stored[],
-): Promise<Map<string, FoundCommit>> {
-  const { keeper } = side.options;
-  const partitions = bare.map(({ index }) => ({ topic: view.topic, index }));
-  const isForbidden = (found: Map<string, FoundCommit>): boolean =>
-    [...found.values()].some(({ error }) => FORBIDDEN.includes(error));
-  const askWinnow = (): Promise<Map<string, FoundCommit> | Refusal> =>
-    keeper.options.admin
-      .offsetsOf(group)
-      .atCoordinator((send) => readCommits(send, group, partitions))
-      .catch(asRefusal);
-  const ofWinnow = view.private ? await tryRequest(AbortSignal.timeout(REPLY_HELD_MS_MAX), askWinnow) : undefined;
-  const isAnswered = ofWinnow instanceof Map && !isForbidden(ofWinnow);
-  const found = isAnswered ? ofWinnow : await readCommits(side.send, group, partitions);
-  if (!isForbidden(found)) {
-    if ([...found.values()].every(({ error }) => error === KAFKA_ERRORS.none)) return found;
-    throw new Unanswered("its commits on the view's source topic can't be read yet");
-  }
-  if (!view.private) return new Map();
-  if (!(ofWinnow instanceof Map || (ofWinnow instanceof Refusal && ofWinnow.problem.retryable === false)))
-    throw new Unanswered("the broker hasn't told Winnow its commits on the view's source topic");
-  const reason = `it waits until the principal in kafka.broker has Describe on the group, because the group may have a commit on the source topic of ${view.name}`;
-  keeper.noteMissingAcl({ group, topic: view.name, reason, waits: true });
-  throw new Unanswered(reason);
 }

@@ -8,7 +8,8 @@
  */
 export class Overtaken {
   readonly #offset: number;
-  #answer: number | undefined;
+  /** The lowest and the highest answer. A program may ask for the end between the reset and its Fetch. */
+  #answers: readonly [number, number] = [Infinity, -Infinity];
   #stage: 'refused' | 'sent back' | 'refused again' = 'refused';
 
   /** `offset` is that of the Fetch which was out of range. */
@@ -22,13 +23,14 @@ export class Overtaken {
 
   /** Call it for a ListOffsets by time or for the end. Returns the offset that replaces the broker's answer. */
   noteAnswer(answer: number): number | undefined {
-    this.#answer = answer;
+    this.#answers = [Math.min(this.#answers[0], answer), Math.max(this.#answers[1], answer)];
     return this.#stage === 'refused again' ? this.#offset : undefined;
   }
 
   /** Sets a Fetch that has just jumped ahead back to the old offset. Returns false once the client is elsewhere. */
   staysOutOfRange(asked: { offset: bigint }): boolean {
-    if (this.#stage !== 'refused again' && Number(asked.offset) === this.#answer && this.#offset < this.#answer) {
+    const [offset, [lowest, highest]] = [Number(asked.offset), this.#answers];
+    if (this.#stage !== 'refused again' && offset >= lowest && offset <= highest && this.#offset < offset) {
       this.#stage = 'sent back';
       asked.offset = BigInt(this.#offset);
     }

@@ -114,7 +114,10 @@ export class GapReader {
       const mayHaveDiverged = sent.lastFetchedEpoch >= 0 && sent.lastFetchedEpoch !== found.gap.epoch;
       if (jump !== undefined && !mayHaveDiverged && jump.filtered.lastOffset + 1 >= start) return jump;
     }
-    if (selection.is !== 'everything' && libraryOf(step.call.software).reportsLoss !== true)
+    // After an error from a follower, librdkafka resets at the leader, and so on another connection.
+    const mayBeFollower = step.request.rack !== '' && chunk.leaderEpoch === undefined;
+    const { reportsLoss, retriesAtLeader } = libraryOf(step.call.software);
+    if (selection.is !== 'everything' && (!reportsLoss || (mayBeFollower && !retriesAtLeader)))
       return this.#jumpToLogStart(step, chunk, selection);
     this.#outOfRangeOffsets.set(key, sent.offset, 0);
     return undefined;

@@ -13,7 +13,10 @@ export interface StoredCommit {
 
 export interface MockGroup {
   generation: number;
-  readonly members: Map<string, { protocol: Protocol; topic: string; partitions: readonly number[] }>;
+  readonly members: Map<
+    string,
+    { protocol: Protocol; topic: string; partitions: readonly number[]; subscribed?: string[] }
+  >;
 }
 
 export const LEAVE_GROUP = groups.MEMBER_APIS.get('LeaveGroup')!;
@@ -55,14 +58,15 @@ export class Coordinator {
       });
     }
     broker.on(groups.DESCRIBE_GROUPS, ({ groups: [group] }) => {
-      const described = this.#membersOf(group, 'classic').map(({ memberId, topics }) => {
-        return { memberId, assignment: groups.CLASSIC_ASSIGNMENT.write({ topics }, 0) };
+      const described = this.#membersOf(group, 'classic').map(({ memberId, topics, subscribed }) => {
+        const metadata = groups.CLASSIC_SUBSCRIPTION.write({ topics: subscribed }, 0);
+        return { memberId, metadata, assignment: groups.CLASSIC_ASSIGNMENT.write({ topics }, 0) };
       });
       return { groups: [{ group, protocolType: 'consumer', members: described }] };
     });
     broker.on(groups.CONSUMER_GROUP_DESCRIBE, ({ groups: [group] }) => {
-      const described = this.#membersOf(group, 'consumer').map(({ memberId, topics }) => {
-        return { memberId, assignment: { topics }, target: { topics } };
+      const described = this.#membersOf(group, 'consumer').map(({ memberId, topics, subscribed }) => {
+        return { memberId, topics: subscribed, assignment: { topics }, target: { topics } };
       });
       return { groups: [{ group, error: described.length > 0 ? 0 : KAFKA_ERRORS.groupNotFound, members: described }] };
     });
@@ -113,8 +117,9 @@ export class Coordinator {
   }
 
   #membersOf(group: string, wanted: Protocol) {
-    return [...this.group(group).members].flatMap(([memberId, { protocol, topic: name, partitions }]) =>
-      protocol === wanted ? { memberId, topics: [{ name, partitions }] } : [],
+    return [...this.group(group).members].flatMap(
+      ([memberId, { protocol, topic: name, partitions, subscribed = [name] }]) =>
+        protocol === wanted ? { memberId, subscribed, topics: [{ name, partitions }] } : [],
     );
   }
 
