@@ -150,7 +150,7 @@ it.each([
     if (action === 'leave_out') predicted.leftOut[fault!] = (predicted.leftOut[fault!] ?? 0) + 1;
   }
   const group = groupNamed(`predicted-${name}`);
-  await group.create({ filter });
+  await group.create({ filter, overrule: ['no_record_fits'] });
   await using reader = group.reader().partition(0).build();
   const { offsets, leftOut, policy } = (await reader.nextPage())!;
   expect({ offsets, leftOut: leftOut ?? {}, digest: policy.digest }).toEqual(predicted);

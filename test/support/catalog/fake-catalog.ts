@@ -16,7 +16,7 @@ import type {
 import { sqlViewHistories } from '../../../src/server/catalog/views/history.js';
 import { sqlTopicNotes } from '../../../src/server/catalog/views/topic-notes.js';
 import { SqlGroupProgress } from '../../../src/server/catalog/groups/group-progress.js';
-import { SqlGroupStarts } from '../../../src/server/catalog/groups/group-starts.js';
+import { GroupStarts } from '../../../src/server/catalog/groups/group-starts.js';
 import { type ErrorCode, refuse } from '../../../src/core/error-codes.js';
 import { SliceRunner } from '../../../src/engine/scan/slice.js';
 import { newRunner } from '../scan/scan-harness.js';
@@ -48,7 +48,7 @@ export class FakeCatalog implements Catalog {
   readonly progress = new SqlGroupProgress({ read: unasked, write: unasked }, unasked);
   readonly topicNotes = sqlTopicNotes({ read: unasked, write: unasked }, () => 0);
   readonly history = sqlViewHistories({ read: unasked, write: unasked }, unasked);
-  readonly starts = new SqlGroupStarts({ read: unasked, write: unasked }, unasked);
+  readonly starts = new GroupStarts({ read: unasked, write: unasked }, unasked);
   /** Where it stands; every change by a test raises it. */
   at = 1;
   /** Questions so far, by method. */

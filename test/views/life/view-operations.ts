@@ -210,7 +210,9 @@ const makeAgain = operation({
     const definition = swapsPrivate && life.cluster.isMock && isAllowed(swapped) ? swapped : model.definition;
     if (topic !== '') await life.stop(...model.allGroups);
     if (life.members.size > 0) life.note('the view is made again under a running consumer');
-    const { out } = await life.must('view', 'delete', life.view, ...(topic === '' ? [] : [topic]));
+    // After an export into a new catalog, the view's topic looks like another installation's.
+    const flags = topic === '' ? [] : [topic, '--overrule', 'other_winnow'];
+    const { out } = await life.must('view', 'delete', life.view, ...flags);
     const advice = definition === model.definition ? adviceIn(out, 'view create') : undefined;
     if (advice === undefined) await create(life, definition, 'command');
     else await life.must(...advice);
