@@ -156,7 +156,8 @@ export class Simulation {
       const group = new Group(`g${this.#groups.length}`, settings, this.#world, this.#scenario.retentionMs);
       this.#groups.push(group);
       this.#world.note(group.name, 'new group', JSON.stringify(settings));
-      if (random.chance(0.1)) group.switchFromSource();
+      // Kafka refuses a change of topic for a streams group.
+      if (random.chance(0.1) && group.settings.protocol !== 'streams') group.switchFromSource();
       time.after(random.below(random.pick([50, 3000])), () => this.#start(group));
     }
   }
