@@ -33,7 +33,7 @@ describe.each(testDatabases())('on %s', (_, databases) => {
     };
     const fetch = (offset: number, indexes = [0], isFirst = true) => {
       const fetches = indexes.map((partition) => ({ topic: 't', partition, offset, isFirst, connection: 'fetching' }));
-      return starts.run(steps.noteFetches(CLIENT, fetches, undefined));
+      return starts.run(steps.noteFetches(CLIENT, fetches, undefined)).then((all) => all.map(({ due }) => due));
     };
     let attempts = 0;
     const take = (replica = starts) => replica.run(steps.takeDueCommits(() => true, String(++attempts)));

@@ -1,6 +1,11 @@
 /** What each kind of request does to the notes of Kafka groups (`start-note.ts`). Each function returns one step. */
 import { groupBy } from '../../../core/group-by.js';
-import { CLOSED_NOTES_MAX, COMMIT_TAKEN_MS, LOOKUPS_PER_NOTE } from '../../../core/limits/start-limits.js';
+import {
+  CLOSED_NOTES_MAX,
+  COMMIT_TAKEN_MS,
+  LOOKUPS_PER_NOTE,
+  RECHECKED_MS,
+} from '../../../core/limits/start-limits.js';
 import { type Commit, commitOf, nextOffsetOf } from '../../../connectors/kafka/floor.js';
 import { noteStartForFloors, resumeOffsetOf } from './floor-notes.js';
 import type { NoteStep } from './group-starts.js';
@@ -49,6 +54,13 @@ export interface LookedUp {
   readonly awaitsStart: boolean;
   /** What a replica of 0.9.0 has promised the client in place of the log's end. */
   readonly resumeOffset: number | undefined;
+}
+
+export interface Checked {
+  /** The keys of the notes that the Fetch must wait for. */
+  readonly due: readonly string[];
+  /** True if a new member still lacks its commit. It may be about to reconnect, so the next check must come soon. */
+  readonly isUnsaved: boolean;
 }
 
 export interface DueCommits {
@@ -155,12 +167,11 @@ export function noteLookups(client: NotedClient, connection: string, lookups: re
   };
 }
 
-/** Returns, for each Fetch, the keys of the notes that it must wait for. */
 export function noteFetches(
   client: NotedClient,
   fetches: readonly NotedFetch[],
   retentionMs: number | undefined,
-): NoteStep<string[][]> {
+): NoteStep<Checked[]> {
   return {
     wanted: wantedOf(client, fetches),
     run: (table) =>
@@ -171,11 +182,14 @@ export function noteFetches(
         for (const note of closed.sort((a, b) => b.askedAtMs - a.askedAtMs).slice(CLOSED_NOTES_MAX)) table.remove(note);
         const notes = table.ofClient(client, fetch.topic, fetch.partition);
         const unstarted = notes.filter(awaitsStart).length;
-        return notes.flatMap((before) => {
-          const note = afterFetch(before, fetch, unstarted, { nowMs, retentionMs });
-          if (note !== before) table.put(note);
-          return isDue(note, nowMs) ? noteKeyOf(note) : [];
-        });
+        const after = notes.map((note) => afterFetch(note, fetch, unstarted, { nowMs, retentionMs }));
+        for (const [at, note] of after.entries()) if (note !== notes[at]) table.put(note);
+        return {
+          due: after.filter((note) => isDue(note, nowMs)).map(noteKeyOf),
+          isUnsaved: after.some(
+            (note) => note.isMember && note.savedAtMs === undefined && nowMs < note.askedAtMs + RECHECKED_MS,
+          ),
+        };
       }),
   };
 }

@@ -183,16 +183,17 @@ export class FetchSide implements FollowsFetches {
     const noting = keeper.run(noteFetches(this.#noted, fetches, retentionMs)).catch(keeper.options.onFault);
     for (const [at, [reading, offset]] of [...offsets].entries()) {
       const wait = async (): Promise<void> => {
-        const keys = (await noting)?.[at];
-        if (keys === undefined) {
+        const found = (await noting)?.[at];
+        if (found === undefined) {
           // During `catalog.grace`, only a client that has just reset to the end can be known to need a commit.
           if (reading.isFirst && keeper.isInGrace && offset !== reading.listedEnd) reading.firstOffset = offset;
           return;
         }
         reading.checkAtMs =
-          clock.nowMs() + Math.min(renewMsOf(retentionMs), reading.isFirst ? SECOND_CHECK_MS : Infinity);
+          clock.nowMs() +
+          Math.min(renewMsOf(retentionMs), reading.isFirst || found.isUnsaved ? SECOND_CHECK_MS : Infinity);
         [reading.isFirst, reading.firstOffset] = [false, undefined];
-        if (keys.length > 0) await new Promise<void>((resolve) => keeper.due.wait(keys, resolve));
+        if (found.due.length > 0) await new Promise<void>((resolve) => keeper.due.wait(found.due, resolve));
       };
       reading.held = wait().then(() => (reading.held = undefined));
     }

@@ -217,7 +217,7 @@ it("a partition with a match isn't renewed, because the program is about to comm
   const program = run({ protocol: 'consumer' });
   await program.start();
   base.write('a');
-  await program.fetch(10);
+  await until(async () => expect(await program.fetch(10)).toEqual([10]));
   await idle(program, 1, 11);
   expect(written).toEqual(['10 by app']);
 });
