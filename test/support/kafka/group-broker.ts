@@ -6,7 +6,8 @@
 import { OFFSET_COMMIT } from '../../../src/connectors/kafka/protocol/commit-messages.js';
 import { KAFKA_ERRORS } from '../../../src/connectors/kafka/protocol/error-codes.js';
 import * as groups from '../../../src/connectors/kafka/protocol/group-messages.js';
-import { JOIN_GROUP, SYNC_GROUP } from '../../../src/connectors/kafka/protocol/member-messages.js';
+import { SYNC_GROUP } from '../../../src/connectors/kafka/protocol/member-messages.js';
+import { JOIN_GROUP } from './join-group.js';
 import { LogBroker } from './log-broker.js';
 
 /** The id and the generation of each group's member. */

@@ -2,7 +2,9 @@
 import { expect } from 'vitest';
 import { WALL_CLOCK } from '../../../src/core/clock.js';
 import { KAFKA_ERRORS } from '../../../src/connectors/kafka/protocol/error-codes.js';
-import { JOIN_GROUP, OWNING_SUBSCRIPTION, SYNC_GROUP } from '../../../src/connectors/kafka/protocol/member-messages.js';
+import { CLASSIC_SUBSCRIPTION } from '../../../src/connectors/kafka/protocol/group-messages.js';
+import { SYNC_GROUP } from '../../../src/connectors/kafka/protocol/member-messages.js';
+import { JOIN_GROUP } from '../../support/kafka/join-group.js';
 import { LIST_OFFSETS } from '../../../src/connectors/kafka/protocol/messages.js';
 import { type Answer, Consumer, LIBRARIES, type Place } from '../proxy/view-logs/consumer.js';
 import { GroupBroker, MEMBER } from '../../support/kafka/group-broker.js';
@@ -83,7 +85,7 @@ class MockMember implements Member {
   async join(): Promise<this> {
     const { address, topic, group, partitions } = this.#subscription;
     await this.#connect(address, Array<number>(partitions).fill(0));
-    const protocols = [{ name: 'range', metadata: OWNING_SUBSCRIPTION.write({ topics: [topic] }, 0) }];
+    const protocols = [{ name: 'range', metadata: CLASSIC_SUBSCRIPTION.write({ topics: [topic] }, 0) }];
     await this.#consumer.ask(JOIN_GROUP, 5, { group, sessionMs: 45_000, protocolType: 'consumer', protocols });
     expect((await this.#consumer.ask(SYNC_GROUP, 3, { group, ...MEMBER })).error).toBe(0);
     const commits = await committed(this.#consumer, this.#subscription);

@@ -24,10 +24,6 @@ export interface KafkaGroup {
   readonly error: number;
   /** A share group or streams group is `Dead` here and has no members, like a group that doesn't exist. */
   readonly state: string;
-  /** As in `group.protocol`. A group that only commits, as with `assign()`, has none. */
-  readonly protocol?: 'classic' | 'consumer' | undefined;
-  /** Only in the newer protocol. It rises when a member joins or leaves. */
-  readonly epoch?: number;
   readonly members: readonly KafkaMember[];
 }
 
@@ -46,7 +42,7 @@ export async function describeGroups(send: SendRequest, named?: readonly string[
         subscribed: member.pattern ? undefined : member.topics,
         assigned: member.assignment.topics,
       }));
-      return { ...described, members, protocol: 'consumer' };
+      return { ...described, members };
     }
     const isConsumer = old.protocolType === 'consumer';
     const members = old.members.map((member) => ({
@@ -54,7 +50,7 @@ export async function describeGroups(send: SendRequest, named?: readonly string[
       subscribed: isConsumer ? tryToRead(messages.CLASSIC_SUBSCRIPTION, member.metadata)?.topics : undefined,
       assigned: isConsumer ? tryToRead(messages.CLASSIC_ASSIGNMENT, member.assignment)?.topics : undefined,
     }));
-    return { ...old, members, protocol: old.protocolType === '' ? undefined : 'classic' };
+    return { ...old, members };
   });
 }
 

@@ -38,7 +38,6 @@ export const KAFKA_ERRORS = {
   unstableCommit: 88,
   /** The client then requests metadata, from which Winnow's proxy learns the topic's name. */
   unknownTopicId: 100,
-  staleMemberEpoch: 113,
   /** The client then opens a new session. */
   shareSessionNotFound: 122,
 } as const;

@@ -13,35 +13,24 @@ import { OFFSET_COMMIT } from '../../../connectors/kafka/protocol/commit-message
 import { NO_UUID, type ValueOf } from '../../../connectors/kafka/protocol/fields.js';
 import { ifReadable } from '../../../connectors/kafka/protocol/message-reader.js';
 import { METADATA_BY_ID_FROM } from '../../../connectors/kafka/protocol/messages.js';
-import type { ViewCall } from '../views/bases.js';
-import type { ViewRequests } from '../views/view-requests.js';
+import type { HandledCall } from '../handling.js';
 
 /** A version of Metadata in which an empty list asks for no topic, and which every broker speaks. */
 const METADATA_OF_NONE = 4;
 
 type CommitRequest = ValueOf<typeof OFFSET_COMMIT.request>;
 
-interface CommitCall extends ViewCall {
-  readonly views: ViewRequests | undefined;
-}
-
-/** Returns undefined if the request stays as it is. */
-export async function setResetMarks(call: CommitCall): Promise<Uint8Array | undefined> {
+/** Returns undefined if the request stays as it is. Only on a view can a group commit 0 by accident. */
+export async function setResetMarks(call: HandledCall): Promise<Uint8Array | undefined> {
   const { body, version } = call.request;
-  const sent = ifReadable(() => OFFSET_COMMIT.request.read(body, version));
-  if (sent === undefined) return undefined;
-  const commit = await withMarks(call, sent);
-  return commit === sent ? undefined : OFFSET_COMMIT.request.write(commit, version);
-}
-
-/** Adds and removes `RESET_MARK`. Only commits on views get it, as only there can a group commit 0 by accident. */
-async function withMarks(call: CommitCall, commit: CommitRequest): Promise<CommitRequest> {
+  const commit = ifReadable(() => OFFSET_COMMIT.request.read(body, version));
+  if (commit === undefined) return undefined;
   const resets = ({ offset }: Commit): boolean => commit.generation < 0 && offset === 0n;
   const lacksMark = (one: Commit): boolean => resets(one) && !one.metadata;
   const repeatsMark = (one: Commit): boolean => !resets(one) && one.metadata === RESET_MARK;
   const lacking = commit.topics.filter(({ partitions }) => partitions.some(lacksMark));
   const onViews = new Set(await viewsAmong(call, lacking));
-  if (onViews.size === 0 && !commit.topics.some(({ partitions }) => partitions.some(repeatsMark))) return commit;
+  if (onViews.size === 0 && !commit.topics.some(({ partitions }) => partitions.some(repeatsMark))) return undefined;
   const topics = commit.topics.map((topic) => ({
     ...topic,
     partitions: topic.partitions.map((one) => {
@@ -49,14 +38,14 @@ async function withMarks(call: CommitCall, commit: CommitRequest): Promise<Commi
       return repeatsMark(one) ? { ...one, metadata: '' } : one;
     }),
   }));
-  return { ...commit, topics };
+  return OFFSET_COMMIT.request.write({ ...commit, topics }, version);
 }
 
 /**
  * Returns the topics that are views. Asks the broker and the catalog first: the tool's earlier requests may have gone
  * through another Winnow replica, so this replica may not know a topic id or a new view yet.
  */
-async function viewsAmong(call: CommitCall, topics: CommitRequest['topics']): Promise<CommitRequest['topics']> {
+async function viewsAmong(call: HandledCall, topics: CommitRequest['topics']): Promise<CommitRequest['topics']> {
   if (call.views === undefined || topics.length === 0) return [];
   const ids = topics.flatMap(({ id }) => (id === NO_UUID ? [] : { id }));
   // The broker's answer also confirms the login, without which the catalog isn't asked.
