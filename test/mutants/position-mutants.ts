@@ -14,9 +14,9 @@ export const POSITION_MUTANTS: Readonly<Record<string, readonly Mutant[]>> = {
     },
     {
       rule: '`undo` shows no value in place of its hash without `--widen`',
-      file: 'src/api/view-undo.ts',
-      from: "kind !== 'records'",
-      to: "kind === 'fields'",
+      file: 'src/views/http/check/shows-more.ts',
+      from: 'gains.length === 0',
+      to: "gains.every(({ kind }) => kind === 'values')",
     },
     {
       rule: 'the rewind after `undo` goes back to the first wrong change',
@@ -143,14 +143,6 @@ export const POSITION_MUTANTS: Readonly<Record<string, readonly Mutant[]>> = {
       file: 'src/views/positions/read.ts',
       from: 'nextOffsetOf(one, beganIn(partition))',
       to: 'nextOffsetOf(one, Infinity)',
-    },
-  ],
-  'test/cli/view-undo.long.test.ts': [
-    {
-      rule: '`undo` takes only the same lists if the check has failed',
-      file: 'src/api/view-undo.ts',
-      from: "isInconclusive ? ['unknown'] : []",
-      to: '[]',
     },
   ],
 };

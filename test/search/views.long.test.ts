@@ -1,5 +1,4 @@
 /** A search, a sample and the list of topics read a view as its consumers do (docs/contract/search.md §5). */
-import { ANY_MISTAKE } from '../support/overrule.js';
 import { createHash } from 'node:crypto';
 import { gzipSync, inflateRawSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
@@ -11,6 +10,7 @@ import { type Base, LOGIN, Stage } from '../views/proxy/view-logs/stage.js';
 import { winnow } from '../support/command.js';
 import { ask, serviceWith, type TestService } from '../support/http-service.js';
 import { MockRegistry } from '../support/mock-registry.js';
+import { ANY_MISTAKE } from '../support/overrule.js';
 
 const OF_VIEWS = 'scan stream:kafka/view* broker:kafka/view*';
 const OF_ALL = 'scan stream:kafka/* broker:kafka/*';
@@ -82,11 +82,8 @@ class Named {
   }
 
   async put(body: object, query = ''): Promise<this> {
-    const reply = await send('owner', 'PUT', `/v1/views/${this.name}${query}`, {
-      topic: this.base.name,
-      ...ANY_MISTAKE,
-      ...body,
-    });
+    const path = `/v1/views/${this.name}${query}`;
+    const reply = await send('owner', 'PUT', path, { topic: this.base.name, ...ANY_MISTAKE, ...body });
     expect(JSON.parse(reply), reply).toMatchObject({ status: 'applied' });
     return this;
   }

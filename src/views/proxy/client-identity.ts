@@ -52,13 +52,13 @@ export class ClientIdentity {
 
   /**
    * A string that is different for each of the broker's principals. Undefined if the login doesn't reveal the
-   * principal, as with Kerberos or an opaque token. Trust it only once the broker has answered a request after login.
+   * principal, as with Kerberos, an opaque token or an IAM role. Trust it only once the broker has answered a request after login.
    */
   get principal(): string | undefined {
     const token = this.#token;
     // Winnow's replicas compare hashes of this string, so its format must never change.
     const user = this.#user ?? (token && (token.issuer === undefined ? [token.name] : [token.issuer, token.name]));
-    const isUntold = this.#mechanism !== undefined && user === undefined;
+    const isUntold = this.hasTemporaryKey || (this.#mechanism !== undefined && user === undefined);
     return isUntold ? undefined : JSON.stringify([this.#subject, user]);
   }
 

@@ -5,37 +5,20 @@
  * Fetch and ShareFetch are handled in `fetch/`, and `relay.ts` tracks the SASL requests itself.
  */
 import type { ApiName } from '../../connectors/kafka/protocol/apis.js';
-import type { ConnectionAudit } from './connection-audit.js';
-import type { FetchSide } from './commits/fetch-side.js';
-import type { GroupSide } from './commits/group-side.js';
 import { lowerOffsets } from './commits/list-offsets.js';
 import { answerOffsetFetch } from './commits/offset-fetch.js';
 import { setResetMarks } from './commits/reset-mark.js';
 import { noteAssignment } from './commits/split-join.js';
 import { ConnectionFault } from './connection-fault.js';
+import type { HandledCall } from './handled-call.js';
 import type { NamedPartition } from './pace.js';
 import type { Overlap } from './pipeline.js';
 import * as replies from './replies.js';
 import { coordinatedGroups, fetchedGroups, hasReply, memberGroup, type Request } from './request.js';
-import type { ViewCall } from './views/bases.js';
 import { isQuickLookup, offsetsAskedFor } from './views/offsets.js';
 import { showBases } from './views/partitions.js';
 import { type Refused, refuseAfter, refuseProduce, refuseTransaction } from './views/refusals.js';
 import { showSettings } from './views/settings.js';
-import type { ViewRequests } from './views/view-requests.js';
-
-/**
- * A request in flight, with the components that may act on it. `views` handles views, which are filtered versions of a
- * source topic (the "base"). `groups` and `fetches` keep a consumer group from skipping matches (`commits/`).
- */
-export interface HandledCall extends ViewCall {
-  readonly views: ViewRequests | undefined;
-  readonly groups: GroupSide | undefined;
-  readonly fetches: FetchSide | undefined;
-  readonly audit: ConnectionAudit | undefined;
-  /** Asks the broker for the names of the topic ids that `topicNamed` doesn't know. */
-  learnTopics(ids: readonly string[]): Promise<void>;
-}
 
 /** A replacement for the message's body, or nothing to leave the body unchanged. */
 type Changed = Promise<Uint8Array | void> | void;

@@ -21,12 +21,13 @@ import type { BrokerSocket } from './broker-socket.js';
 import { BrokerTurn } from './broker-turn.js';
 import { ClientIdentity } from './client-identity.js';
 import { FetchSide } from './commits/fetch-side.js';
-import { GroupSide } from './commits/group-side.js';
+import { GroupSide, type SendAsClient } from './commits/group-side.js';
 import { ConnectionAudit } from './connection-audit.js';
 import { ConnectionFault } from './connection-fault.js';
 import { discard } from './discard.js';
 import type { FetchCall } from './exchange.js';
-import { groupsNamed, type HandledCall, HANDLING, rewriteReply } from './handling.js';
+import type { HandledCall } from './handled-call.js';
+import { groupsNamed, HANDLING, rewriteReply } from './handling.js';
 import { libraryOf } from './libraries.js';
 import type { ConnectionLoad } from './load/connection-load.js';
 import { ClientLogin, LoginRefusal } from './logins/client-login.js';
@@ -68,14 +69,11 @@ export class Relay {
   private software: ClientProgram['software'];
   private readonly turn = new BrokerTurn();
   private hasAskedVersions = false;
-  /** The client id of the last request. Java's admin client logs in with one id and then uses another. */
-  private clientId: string | undefined;
   /** Made at the first request after the login. */
   private link: Link | undefined;
   private sides: { readonly groups: GroupSide; readonly fetches: FetchSide } | undefined;
-  /** The last request, whose ids Winnow's own requests borrow. Its buffers may have been released. */
+  /** The last request, without valid buffers. Java's admin client logs in with one client id and then uses another. */
   private lastRequest: Request | undefined;
-  private isLent = false;
   /** PERF: all Fetches of the connection reuse this object. Its `body` is that of the latest Fetch. */
   private fetchCall: (FetchCall & { body: Buffer }) | undefined;
   /** The request being handled, until it is answered or moves into the pipeline. */
@@ -137,13 +135,13 @@ export class Relay {
   /** Resolves when the connection has ended and its memory is given back. Never rejects. */
   async run(): Promise<void> {
     try {
-      this.selectBrokerLogin();
+      const logins = this.context.logins();
+      if (logins !== undefined) this.upstream.login = new ClientLogin(this.subject, logins, this.context.clock);
       this.countConnection();
       while (!this.isClosing) {
         const message = await this.client.read();
         if (message === undefined) break;
-        const waiting = this.turn.take();
-        if (waiting !== undefined) await waiting;
+        await this.turn.take();
         await this.serveRequest(message);
         if (this.isUncounted) this.countConnection();
       }
@@ -167,12 +165,11 @@ export class Relay {
   /** Closes both connections. Only the first call has an effect, because later failures result from the first. */
   end(fault?: unknown): void {
     if (this.disconnected.signal.aborted) return;
-    if (fault !== undefined) this.context.onFault(fault, this.address, this.clientId);
+    if (fault !== undefined) this.context.onFault(fault, this.address, this.lastRequest?.clientId);
     // A reset could cost the client its last replies, such as an acknowledgement or the refusal of a password.
     const isOrderly = fault === undefined && this.isClosing && (this.isIdle || this.isDraining);
-    const hasLeft = fault === undefined && !this.isClosing;
+    this.sides?.groups.close(fault === undefined && !this.isClosing);
     this.disconnected.abort();
-    this.sides?.groups.close(hasLeft);
     this.context.users.release(this);
     if (isOrderly) this.closing = this.client.close();
     else this.client.destroy();
@@ -201,7 +198,7 @@ export class Relay {
   checkProgress(nowMs: number): void {
     const { requests, replies, filtered } = this.context;
     const transfers = [...this.client.transfers, ...(this.upstream.broker?.transfers ?? [])];
-    if (transfers.length === 0 && this.clientId === undefined) transfers.push(FIRST_REQUEST);
+    if (transfers.length === 0 && this.lastRequest === undefined) transfers.push(FIRST_REQUEST);
     if (transfers.length === 0 && this.client.socket.destroyed) transfers.push(LAST_REPLIES);
     const isScarce = requests.isScarce || replies.isScarce || filtered.isScarce;
     for (const transfer of transfers) {
@@ -220,7 +217,7 @@ export class Relay {
   }
 
   private get isIdle(): boolean {
-    return this.request === undefined && this.pipeline.isEmpty && !this.isLent;
+    return this.request === undefined && this.pipeline.isEmpty && !this.turn.isLent;
   }
 
   private endIfFinished(): void {
@@ -232,12 +229,6 @@ export class Relay {
     const { login, broker } = this.upstream;
     if (thrown instanceof LoginRefusal || login?.isCertificateRefused(broker)) this.audit?.noteRefusedLogin();
     this.end(thrown);
-  }
-
-  private selectBrokerLogin(): void {
-    const table = this.context.logins();
-    if (table === undefined) return;
-    this.upstream.login = new ClientLogin(this.subject, table, this.context.clock);
   }
 
   private async serveRequest(message: PooledBuffer): Promise<void> {
@@ -282,7 +273,6 @@ export class Relay {
 
   private identifyClient(request: Request): void {
     this.lastRequest = request;
-    this.clientId = request.clientId;
     this.isPinned ||= HANDLING[request.name].pins === true;
     this.load.noteRequest(request.clientId);
     if (this.audit !== undefined) this.audit.clientId = request.clientId;
@@ -388,12 +378,11 @@ export class Relay {
   }
 
   private async adaptReply(call: HandledCall, reply: Buffer): Promise<ReplyParts> {
-    const { request } = call;
-    for (const step of HANDLING[request.name].after ?? []) {
+    for (const step of HANDLING[call.request.name].after ?? []) {
       const changed = await step(call, reply);
       if (changed !== undefined) reply = Buffer.from(changed);
     }
-    return rewriteReply(request, reply, this.context.cluster);
+    return rewriteReply(call.request, reply, this.context.cluster);
   }
 
   private createCall(request: Request, overlap?: Overlap): HandledCall {
@@ -403,8 +392,7 @@ export class Relay {
       views,
       lostViews,
       privateBases,
-      groups: this.sides?.groups,
-      fetches: this.sides?.fetches,
+      ...this.sides,
       audit: this.audit,
       broker: () => this.upstream.address!,
       ask: (...asked) =>
@@ -422,42 +410,21 @@ export class Relay {
   }
 
   private createSides(): Relay['sides'] {
-    const { keeper, clock } = this.context;
+    const [{ keeper, clock }, { link, turn, identity }] = [this.context, this];
     if (keeper === undefined) return undefined;
-    const link = this.link!;
-    const principal = this.identity.hasTemporaryKey ? undefined : this.identity.principal;
-    const common = { keeper, clock, client: { clientId: link.clientId, software: this.software?.name, principal } };
-    const groups = new GroupSide({
-      ...common,
-      ask: (name, version, body) =>
-        this.brokerRequests.send(requestAfter(this.lastRequest!, name, version, Buffer.from(body))),
-      whenIdle: (work) => this.lend(work),
-    });
-    const fetches = new FetchSide({
-      ...common,
-      confirmLogin: async () => void (link.isAccepted || (await this.requestTopics(this.request!, [], 4))),
-      lendDuring: (waited) => this.turn.giveDuring(waited),
-    });
-    return { groups, fetches };
-  }
-
-  /** Runs Winnow's own requests between two of the client's. If one of them fails, the connection ends. */
-  private async lend<Result>(work: () => Promise<Result>): Promise<Result> {
-    await this.turn.take();
-    try {
+    const client = { clientId: link!.clientId, software: this.software?.name, principal: identity.principal };
+    const ask: SendAsClient = (...asked) => this.brokerRequests.send(requestAfter(this.lastRequest!, ...asked));
+    // In the middle of a login, the broker would close the connection at any other request.
+    const isUsable = async (): Promise<boolean> => {
       await this.pipeline.answered;
-      // In the middle of a login, the broker would close the connection at any other request.
-      if (this.isClosing || LOGIN_APIS.has(this.lastRequest!.name)) throw new ConnectionFault("it can't be used now");
-      this.isLent = true;
-      return await work();
-    } catch (thrown) {
-      if (this.isLent) this.end(thrown);
-      throw thrown;
-    } finally {
-      this.isLent = false;
-      this.turn.give();
-      this.endIfFinished();
-    }
+      return !this.isClosing && !LOGIN_APIS.has(this.lastRequest!.name);
+    };
+    const onEnd = (fault?: unknown): void => (fault === undefined ? this.endIfFinished() : this.end(fault));
+    const confirmLogin = async (): Promise<unknown> => link!.isAccepted || this.requestTopics(this.request!, [], 4);
+    return {
+      groups: new GroupSide({ keeper, clock, client, ask, whenIdle: (work) => turn.lend(work, isUsable, onEnd) }),
+      fetches: new FetchSide({ keeper, clock, client, confirmLogin, lendDuring: (waited) => turn.giveDuring(waited) }),
+    };
   }
 
   private fetch(kind: 'Fetch' | 'ShareFetch', { version, body }: Request): Promise<ReplyParts> {
@@ -505,7 +472,12 @@ export class Relay {
   }
 
   private rateLimit(kind: PacedKind, partitions: readonly NamedPartition[]): Promise<void> {
-    return this.context.pace.wait(this.disconnected.signal, `${this.address} ${this.clientId}`, kind, partitions);
+    return this.context.pace.wait(
+      this.disconnected.signal,
+      `${this.address} ${this.lastRequest?.clientId}`,
+      kind,
+      partitions,
+    );
   }
 
   /**
@@ -558,7 +530,7 @@ export class Relay {
     if (this.identity.noteLogin(request, reply)) return this.countConnection();
     this.audit?.noteRefusedLogin();
     if (this.identity.mechanism === 'AWS_MSK_IAM')
-      this.context.onMskIamRefused({ address: this.address, client_id: this.clientId });
+      this.context.onMskIamRefused({ address: this.address, client_id: this.lastRequest?.clientId });
   }
 
   private async readReply(broker: BrokerSocket, { name }: Request): Promise<PooledBuffer> {

@@ -54,11 +54,11 @@ export function readRequest(message: Buffer): Request {
 }
 
 /** Builds a request of the listener's own, with the client id and correlation id of the client's `request`. */
-export function requestAfter(request: Request, name: ApiName, version: number, body: Buffer): Request {
+export function requestAfter(request: Request, name: ApiName, version: number, body: Uint8Array): Request {
   const { correlationId, clientId } = request;
   const start = { key: APIS[name].key, version, correlationId, clientId };
   const header = Buffer.from(REQUEST_HEADER.write(start, headerVersions(APIS[name], version).request));
-  return { ...request, name, version, header, body };
+  return { ...request, name, version, header, body: Buffer.from(body) };
 }
 
 /** Checks that a reply belongs to the request, and returns its body. */

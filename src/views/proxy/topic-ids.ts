@@ -23,7 +23,7 @@ export function topicsRequest(
   ...[topics, version, wantsTopicOperations = false]: Parameters<RequestTopics>
 ): Request {
   const body = METADATA.request.write({ topics, createsTopics: false, wantsTopicOperations }, version);
-  return requestAfter(request, 'Metadata', version, Buffer.from(body));
+  return requestAfter(request, 'Metadata', version, body);
 }
 
 export class TopicIds {

@@ -8,8 +8,6 @@
  * - If the old replica gets the Fetch, it marks this release's note as it would its own (`note-table.ts`).
  */
 import type { SqlRow } from '../db/database.js';
-import { integerOf, textOf } from '../rows.js';
-import type { NoteTable } from './note-table.js';
 import type { NotedClient } from './start-note.js';
 import type { NotedFetch } from './start-rules.js';
 
@@ -31,28 +29,34 @@ export interface FloorNote extends NotedClient {
   readonly openMs: number;
 }
 
+interface FloorTable {
+  readonly nowMs: number;
+  floorsOfClient(client: NotedClient, topic: string, partition: number): FloorNote[];
+  putFloor(note: FloorNote): void;
+}
+
 /** The states before the first Fetch, and those after a first Fetch below the floor. */
 const UNSTARTED: ReadonlySet<string> = new Set(['new', 'due', 'running']);
 const BELOW: ReadonlySet<string> = new Set(['below', 'earlier']);
 
 export function readFloorNote(row: SqlRow): FloorNote {
-  const state = textOf(row, 'state');
+  const state = String(row['state']);
   const { noted, evidence } = JSON.parse(String(row['facts'] ?? '{}')) as { noted?: string; evidence?: string };
   // 0.6.0 and this release change the state without the column `facts`. Then only the state counts.
   const hasEvidence = noted === `${row['id']} ${state}` || evidence === 'by time';
   return {
-    owner: textOf(row, 'owner'),
-    topic: textOf(row, 'topic'),
-    partition: integerOf(row, 'partition_id'),
-    client: textOf(row, 'client'),
-    software: textOf(row, 'software'),
+    owner: String(row['owner']),
+    topic: String(row['topic']),
+    partition: Number(row['partition_id']),
+    client: String(row['client']),
+    software: String(row['software']),
     state,
-    floor: integerOf(row, 'floor_offset'),
+    floor: Number(row['floor_offset']),
     beganAtFloor: !BELOW.has(state) && (hasEvidence ? evidence === 'end' : state !== 'new'),
-    resumes: integerOf(row, 'is_hint') === 1,
-    untilMs: integerOf(row, 'until_ms'),
-    isUnasked: state === 'new' && integerOf(row, 'is_asked') === 0,
-    openMs: integerOf(row, 'open_ms'),
+    resumes: Number(row['is_hint']) === 1,
+    untilMs: Number(row['until_ms']),
+    isUnasked: state === 'new' && Number(row['is_asked']) === 0,
+    openMs: Number(row['open_ms']),
   };
 }
 
@@ -63,7 +67,7 @@ export function provenFloorsOf(notes: readonly FloorNote[]): Map<number, number>
 }
 
 export function resumeOffsetOf(
-  table: NoteTable,
+  table: FloorTable,
   client: NotedClient,
   topic: string,
   partition: number,
@@ -73,7 +77,7 @@ export function resumeOffsetOf(
   return floors.length === 0 ? undefined : Math.min(...floors);
 }
 
-export function noteStartForFloors(table: NoteTable, client: NotedClient, fetch: NotedFetch): void {
+export function noteStartForFloors(table: FloorTable, client: NotedClient, fetch: NotedFetch): void {
   const { topic, partition, offset } = fetch;
   const notes = table.floorsOfClient(client, topic, partition);
   const resumeOffset = resumeOffsetOf(table, client, topic, partition);

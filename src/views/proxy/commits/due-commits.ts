@@ -3,6 +3,7 @@
  * may be on different replicas, so both sides poll the catalog. A replica polls at once after its own changes.
  */
 import { randomUUID } from 'node:crypto';
+import type { NoteStep } from '../../../server/catalog/groups/group-starts.js';
 import { ownerOf, type StartNote } from '../../../server/catalog/groups/start-note.js';
 import type { CommitOutcome } from '../../../server/catalog/groups/start-rules.js';
 import { noteOutcomes, takeDueCommits } from '../../../server/catalog/groups/start-steps.js';
@@ -11,9 +12,18 @@ import { Refusal } from '../../../core/error-codes.js';
 import { groupBy } from '../../../core/group-by.js';
 import { COMMIT_DUE_MS, COMMIT_SENT_MS_MAX, POLL_BUSY_MS, POLL_IDLE_MS } from '../../../core/limits/start-limits.js';
 import type { SendRequest } from '../../../connectors/kafka/client/requests.js';
+import type { TopicAdmin } from '../../topics/topic-admin.js';
 import { planCommits, writeCommits } from './group-commits.js';
-import type { GroupKeeper } from './group-keeper.js';
 import { type Member, nonMemberOf } from './membership.js';
+
+/** What the background work needs of `group-keeper.ts`. */
+export interface Keeper {
+  readonly retentionMs: number | undefined;
+  readonly due: DueCommits;
+  readonly options: { readonly admin: Pick<TopicAdmin, 'offsetsOf'>; readonly onFault: (fault: unknown) => void };
+  run<Result>(step: NoteStep<Result>): Promise<Result | undefined>;
+  noteOutcome(note: StartNote, outcome: CommitOutcome): void;
+}
 
 /** A client's connection to a coordinator. */
 export interface GroupConnection {
@@ -30,7 +40,7 @@ interface Wait {
 }
 
 export class DueCommits {
-  readonly #keeper: GroupKeeper;
+  readonly #keeper: Keeper;
   /** The connections that notes name, by id. */
   readonly #connections = new Map<string, GroupConnection>();
   readonly #waits = new Set<Wait>();
@@ -38,7 +48,7 @@ export class DueCommits {
   #timer: NodeJS.Timeout | undefined;
   #state: 'idle' | 'polling' | 'polling again' | 'closed' = 'idle';
 
-  constructor(keeper: GroupKeeper) {
+  constructor(keeper: Keeper) {
     this.#keeper = keeper;
   }
 
@@ -131,10 +141,7 @@ export class DueCommits {
       return isSent ? undefined : all('retry');
     });
     if (outcomes === undefined) return;
-    for (const [at, { is }] of outcomes.entries()) {
-      if (is === 'refused') this.#keeper.reportRefusal(notes[at]!);
-      else if (is === 'saved') this.#keeper.forgetMissingAcl(group, notes[at]!.topic);
-    }
+    for (const [at, outcome] of outcomes.entries()) this.#keeper.noteOutcome(notes[at]!, outcome);
     const membership = member && { isMember: true, needsRenewal: member.protocol !== 'classic' };
     const noting = this.#keeper.run(noteOutcomes(notes, outcomes, membership ?? {}));
     this.#poll();

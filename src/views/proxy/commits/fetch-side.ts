@@ -27,7 +27,7 @@ export interface FetchSideOptions {
   readonly clock: Clock;
   readonly client: ClientOfConnection;
   /** Resolves once the broker has answered the client's connection, so that its login counts. */
-  confirmLogin(): Promise<void>;
+  confirmLogin(): Promise<unknown>;
   /** Lets Winnow commit on this connection until `waited` settles. */
   lendDuring(waited: Promise<unknown>): Promise<void>;
 }

@@ -13,7 +13,7 @@ import {
   noteDigest,
   type StartNote,
 } from '../../../server/catalog/groups/start-note.js';
-import { renewMsOf } from '../../../server/catalog/groups/start-rules.js';
+import { type CommitOutcome, renewMsOf } from '../../../server/catalog/groups/start-rules.js';
 import type { MissingAcl } from '../../../api/capabilities.js';
 import type { StoredView } from '../../../server/catalog/views/view.js';
 import type { ListenerSettings } from '../../../config/listener-settings.js';
@@ -137,7 +137,9 @@ export class GroupKeeper {
     return found.partitions.map((range) => (range instanceof Refusal ? undefined : range));
   }
 
-  reportRefusal({ group, topic, connection }: StartNote): void {
+  noteOutcome({ group, topic, connection }: StartNote, { is }: CommitOutcome): void {
+    if (is === 'saved') this.#missingAcls.delete(`${topic} ${group}`);
+    if (is !== 'refused') return;
     const who = connection === undefined ? 'the principal in kafka.broker' : "the consumer's principal";
     const reason = `only the catalog keeps its offset until ${who} has Read on the group and on ${topic}`;
     this.noteMissingAcl({ group, topic, reason, waits: false });
@@ -149,11 +151,6 @@ export class GroupKeeper {
     const shownMs = missing.waits ? START_MS : 2 * renewMsOf(this.retentionMs);
     const key = `${missing.topic} ${missing.group}`;
     this.#missingAcls.set(key, { missing, untilMs: PROCESS_CLOCK.nowMs() + shownMs }, 0);
-  }
-
-  /** Call it when the group has what an ACL was needed for. */
-  forgetMissingAcl(group: string, topic: string): void {
-    this.#missingAcls.delete(`${topic} ${group}`);
   }
 
   listMissingAcls(): MissingAcl[] {

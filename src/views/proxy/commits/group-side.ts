@@ -24,12 +24,14 @@ import { type FoundCommit, readCommits } from './group-commits.js';
 import { type ClientOfConnection, type GroupKeeper, TOPIC_NAME } from './group-keeper.js';
 import { type Member, readMembership, type ReadsMembership } from './membership.js';
 
+/** Sends an extra request as the client, and returns the reply's body. */
+export type SendAsClient = (name: ApiName, version: number, body: Uint8Array) => Promise<Buffer>;
+
 export interface GroupSideOptions {
   readonly keeper: GroupKeeper;
   readonly clock: Clock;
   readonly client: ClientOfConnection;
-  /** Sends an extra request as the client, and returns the reply's body. */
-  ask(name: ApiName, version: number, body: Uint8Array): Promise<Buffer>;
+  readonly ask: SendAsClient;
   /** Runs `work` while no request of the client is at the broker. */
   whenIdle<Result>(work: () => Promise<Result>): Promise<Result>;
 }

@@ -2,19 +2,11 @@
  * Makes the notes that the catalog couldn't take at the OffsetFetch of a consumer with `assign()`. That consumer is told
  * its commit and reads on. It sends no heartbeat and doesn't ask again, so without this its commit would never be renewed.
  */
-import type { NoteStep } from '../../../server/catalog/groups/group-starts.js';
 import { type Asker, noteKeyOf } from '../../../server/catalog/groups/start-note.js';
 import { type AskedPartition, noteOffsetFetch } from '../../../server/catalog/groups/start-steps.js';
 import { LATE_NOTES_MAX, LATE_NOTES_RETRY_MS } from '../../../core/limits/start-limits.js';
 import { commitOf } from '../../../connectors/kafka/floor.js';
-
-/** What this file needs of `group-keeper.ts`. */
-interface Keeper {
-  readonly retentionMs: number | undefined;
-  readonly due: { has(connection: string | undefined): boolean };
-  readonly options: { readonly onFault: (fault: unknown) => void };
-  run<Result>(step: NoteStep<Result>): Promise<Result | undefined>;
-}
+import type { Keeper } from './due-commits.js';
 
 interface LateNote {
   readonly asker: Asker;

@@ -7,7 +7,7 @@ import { KAFKA_ERRORS } from '../../../connectors/kafka/protocol/error-codes.js'
 import type { ValueOf } from '../../../connectors/kafka/protocol/fields.js';
 import { LIST_OFFSETS } from '../../../connectors/kafka/protocol/messages.js';
 import { keyOf } from '../fetch-messages.js';
-import type { HandledCall } from '../handling.js';
+import type { HandledCall } from '../handled-call.js';
 import { TRY_AGAIN } from '../views/bases.js';
 import { LOG_START, offsetsAskedFor } from '../views/offsets.js';
 

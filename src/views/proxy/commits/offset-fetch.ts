@@ -18,7 +18,7 @@ import { OFFSET_FETCH_FULL } from '../../../connectors/kafka/protocol/group-mess
 import { ifReadable } from '../../../connectors/kafka/protocol/message-reader.js';
 import { tryRequest } from '../../../connectors/remote/retries.js';
 import { keyOf } from '../fetch-messages.js';
-import type { HandledCall } from '../handling.js';
+import type { HandledCall } from '../handled-call.js';
 import { libraryOf } from '../libraries.js';
 import { findBases } from '../views/bases.js';
 import { Unanswered } from './group-commits.js';

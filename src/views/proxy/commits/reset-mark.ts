@@ -13,7 +13,7 @@ import { OFFSET_COMMIT } from '../../../connectors/kafka/protocol/commit-message
 import { NO_UUID, type ValueOf } from '../../../connectors/kafka/protocol/fields.js';
 import { ifReadable } from '../../../connectors/kafka/protocol/message-reader.js';
 import { METADATA_BY_ID_FROM } from '../../../connectors/kafka/protocol/messages.js';
-import type { HandledCall } from '../handling.js';
+import type { HandledCall } from '../handled-call.js';
 
 /** A version of Metadata in which an empty list asks for no topic, and which every broker speaks. */
 const METADATA_OF_NONE = 4;

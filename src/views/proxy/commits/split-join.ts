@@ -9,7 +9,7 @@ import { CLASSIC_ASSIGNMENT } from '../../../connectors/kafka/protocol/group-mes
 import { SYNC_GROUP } from '../../../connectors/kafka/protocol/member-messages.js';
 import { ifReadable } from '../../../connectors/kafka/protocol/message-reader.js';
 import { keyOf } from '../fetch-messages.js';
-import type { HandledCall } from '../handling.js';
+import type { HandledCall } from '../handled-call.js';
 import { libraryOf } from '../libraries.js';
 import { readCommits, writeCommits } from './group-commits.js';
 

@@ -85,7 +85,8 @@ export function objectionTo(answer: Answer, terms: Terms, source: Source, sent: 
   const rules = source.rules.filter(({ replacedAt }) => replacedAt > sent.at);
   const objections = epochs.flatMap((epoch) =>
     rules.map(
-      (rule) => placeObjection(answer, terms, epoch) ?? recordsObjection(answer, terms, source, sent, epoch, rule),
+      (rule) =>
+        placeObjection(answer, terms, epoch, log.start) ?? recordsObjection(answer, terms, source, sent, epoch, rule),
     ),
   );
   if (objections.length === 0) return 'that broker does not lead in that epoch';
@@ -114,7 +115,12 @@ function isErrorDue({ error, asked }: Answer, log: ModelLog, sent: Sent): boolea
   return error === KAFKA_ERRORS.offsetOutOfRange && isOutside;
 }
 
-function placeObjection(answer: Answer, { library, isCommitted }: Terms, log: EpochLog): string | undefined {
+function placeObjection(
+  answer: Answer,
+  { library, isCommitted }: Terms,
+  log: EpochLog,
+  logStart: number,
+): string | undefined {
   const { asked, batches, next, highWatermark, lastStableOffset } = answer;
   const divergesAt = library.sendsLastEpoch && log.divergence(asked.offset, asked.lastEpoch)?.end;
   if (divergesAt !== answer.divergesAt) return `its log diverges at ${divergesAt}, not at ${answer.divergesAt}`;
@@ -123,14 +129,15 @@ function placeObjection(answer: Answer, { library, isCommitted }: Terms, log: Ep
     return `the ends ${highWatermark} and ${lastStableOffset} don't fit a log that ends at ${log.end}`;
   if (batches.length > 0 && next > log.endFor(isCommitted)) return 'it reaches into an open transaction';
   const epochAt = (offset: number): number | undefined => log.batches.find((batch) => batch.next > offset)?.epoch;
-  return batches.every(({ leaderEpoch, lastOffset }) => leaderEpoch === epochAt(lastOffset))
+  const isJump = ({ leaderEpoch, lastOffset }): boolean => leaderEpoch === -1 && lastOffset < logStart;
+  return batches.every((batch) => batch.leaderEpoch === epochAt(batch.lastOffset) || isJump(batch))
     ? undefined
     : 'a batch has the wrong leader epoch';
 }
 
 function recordsObjection(
   answer: Answer,
-  { isCommitted }: Terms,
+  { isCommitted, library }: Terms,
   source: Source,
   sent: Sent,
   log: EpochLog,
@@ -141,7 +148,10 @@ function recordsObjection(
   if (answer.divergesAt !== undefined) return undefined;
   if (source.isView && batches.some(({ firstOffset }) => firstOffset < asked.offset))
     return 'a batch begins before the position';
-  const ahead = log.recordsFrom(asked.offset, isCommitted);
+  // A library that can't be led back after OFFSET_OUT_OF_RANGE is moved to the log's start, past deleted matches too.
+  const isMoved = source.isView && !/java|rdkafka|kafka-python/.test(library.software ?? '');
+  const start = isMoved ? Math.min(source.logs[asked.index]!.start, answer.records[0]?.offset ?? next) : 0;
+  const ahead = log.recordsFrom(Math.max(asked.offset, start), isCommitted);
   const passed = ahead.filter(({ offset }) => offset < next);
   if (passed.some((record) => factsOf(record).n > rule.replacedAt)) return 'the old filter has judged a later record';
   const stop = passed.find(
