@@ -29,7 +29,7 @@ export const POSITION_MUTANTS: Readonly<Record<string, readonly Mutant[]>> = {
     {
       rule: "a Fetch waits for the group's commit",
       file: 'src/server/catalog/groups/start-steps.ts',
-      from: 'isDue(note, nowMs) ? noteKeyOf(note) : []',
+      from: 'after.filter((note) => isDue(note, nowMs)).map(noteKeyOf)',
       to: '[]',
     },
     {
@@ -59,8 +59,8 @@ export const POSITION_MUTANTS: Readonly<Record<string, readonly Mutant[]>> = {
     {
       rule: 'the first commit is where the group starts, and no lower',
       file: 'src/server/catalog/groups/start-rules.ts',
-      from: 'offset: Math.min(fetch.offset,',
-      to: 'offset: Math.min(0,',
+      from: 'isInDoubt ? (note.log?.start ?? 0) : Infinity',
+      to: '0',
     },
     {
       rule: 'a group that is new to a view goes on at its commit on the source topic',

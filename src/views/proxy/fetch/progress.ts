@@ -56,7 +56,8 @@ export class RejectedRanges {
     // A new leader may have cut the log, and written other records at those offsets.
     const leaderEpoch = Math.max(range.leaderEpoch, batches.bytes.length > 0 ? batches.leaderEpochOf(0) : logEpoch);
     const holds = selection.is === 'filtered' && filterKeyOf(selection) === range.judge;
-    if (holds && leaderEpoch === range.leaderEpoch) return true;
+    // A range of deleted records has no epoch, and no new leader brings those records back.
+    if (holds && (leaderEpoch === range.leaderEpoch || range.leaderEpoch < 0)) return true;
     // The epoch is kept, or the client would be sent back each time that it gets here.
     this.#rejectedRanges.set(keyOf(asked), { ...range, next: range.position, leaderEpoch }, 0);
     return false;
