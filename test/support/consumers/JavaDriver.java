@@ -102,7 +102,7 @@ public final class JavaDriver extends Thread {
       while (!isClosing) {
         JsonNode seek = seeks.poll();
         if (seek != null) consumer.seek(partition(seek.get("partition")), seek.get("offset").asLong());
-        var records = consumer.poll(poll);
+        var records = pollOnce(consumer);
         records.forEach(this::deliver);
         if (producer != null && !records.isEmpty()) transact(records, consumer, producer);
         else if (commitsRecords && !records.isEmpty()) commitAfter(records, consumer);
@@ -110,6 +110,16 @@ public final class JavaDriver extends Thread {
         if (!now.equals(assigned)) report("assigned", now);
         assigned = now;
       }
+    }
+  }
+
+  /** With KIP-848, a poll throws if the session ends before the offsets are read, as on a busy machine. It then rejoins. */
+  private ConsumerRecords<String, String> pollOnce(KafkaConsumer<String, String> consumer) {
+    try {
+      return consumer.poll(poll);
+    } catch (UnknownMemberIdException refusal) {
+      report("note", refusal.toString());
+      return ConsumerRecords.empty();
     }
   }
 

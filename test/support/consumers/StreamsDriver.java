@@ -11,6 +11,7 @@ import java.util.Map;
 import java.util.Properties;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import org.apache.kafka.common.errors.UnknownMemberIdException;
 import org.apache.kafka.common.serialization.Serdes;
 import org.apache.kafka.streams.AutoOffsetReset;
 import org.apache.kafka.streams.CloseOptions;
@@ -64,6 +65,11 @@ public final class StreamsDriver {
     streams = new KafkaStreams(builder.build(), settings);
     streams.setUncaughtExceptionHandler(
         failure -> {
+          // On a busy machine, the session can end before the offsets are read.
+          if (failure.getCause() instanceof UnknownMemberIdException) {
+            report("note", failure.toString());
+            return StreamThreadExceptionResponse.REPLACE_THREAD;
+          }
           report("error", failure + (failure.getCause() == null ? "" : ": " + failure.getCause()));
           return StreamThreadExceptionResponse.SHUTDOWN_CLIENT;
         });
