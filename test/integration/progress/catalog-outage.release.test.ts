@@ -1,6 +1,6 @@
 /**
- * A group with only floors returns while the catalog takes no writes. Winnow tells its member to ask again, and some
- * libraries limit how often they do. Each must still get its match, at its default settings.
+ * A group that has only Winnow's first commits returns while the catalog takes no writes. Its partitions wait meanwhile.
+ * Each library must still get its match, at its default settings.
  *
  * Each library has its own service, so that the outage can begin exactly at one of its requests.
  */
@@ -59,7 +59,7 @@ it.concurrent.for(LIBRARIES)(
     const winnow = new Winnow({ address: service.address, onWarning: () => {} });
     for (const view of views) await winnow.view(view).create(base.name, FILTER);
     await scene.write(base, 'x.');
-    // librdkafka leaves only floors. Some others do so only if they crash before their first commit.
+    // librdkafka makes no commit of its own without a match.
     await readToEnd(address, views);
     await scene.write(base, 'x.');
     const due = (await scene.log(base)).records.filter((record) => isWanted(record) && record.offset > 0);
