@@ -63,7 +63,18 @@ async function readSourceCommits(
   if (!view.private) return new Map();
   if (!(ofWinnow instanceof Map || (ofWinnow instanceof Refusal && ofWinnow.problem.retryable === false)))
     throw new Unanswered("the broker hasn't told Winnow its commits on the view's source topic");
+  if (!(await mayBeSwitching(side, group, view))) return new Map();
   const reason = `it waits until the principal in kafka.broker has Describe on the group, because the group may have a commit on the source topic of ${view.name}`;
   keeper.noteMissingAcl({ group, topic: view.name, reason, waits: true });
   throw new Unanswered(reason);
+}
+
+/** False for a group that reads the view already, or that didn't exist before its present members joined. */
+async function mayBeSwitching(side: GroupSide, group: string, view: StoredView): Promise<boolean> {
+  if ([...(await readCommits(side.send, group)).values()].some(({ topic }) => topic === view.name)) return false;
+  const [member, [described]] = [side.memberOf(group), await describeGroups(side.send, [group])];
+  if (member === undefined) return described?.state !== 'Dead';
+  // With KIP-848, the epoch begins at 0 or 1, and rises whenever a member joins or leaves.
+  const newest = { classic: 1, consumer: (described?.members.length ?? 0) + 1, streams: Infinity }[member.protocol];
+  return member.generation > newest;
 }

@@ -274,6 +274,9 @@ describe('a group that switches from the source topic', () => {
     const secret = await createPrivateView();
     stage.broker.hidden.add(`ann ${base.name}`);
     coordinator.strangers.add(LOGIN);
+    // A group in its first generation can't have read the source topic, so it needs no ACL.
+    expect(await run({ ...plain('ann'), group: 'new' }, secret).start()).toBe(15);
+    coordinator.group('g').generation = 2;
     const program = await run(plain('ann'), secret).join();
     expect(await program.committed()).toMatchObject([{ error: KAFKA_ERRORS.coordinatorLoading }]);
     expect(await missingAcls(secret)).toMatchObject([{ group: 'g', waits: true }]);
