@@ -27,7 +27,7 @@ export function pipDownload(library: string, version: string, dependencies: read
 }
 
 /** Returns the command that installs exactly these wheels into `folder`. */
-export function pipInstall(folder: string, requirements: readonly string[]): string[] {
-  const pip = ['python3', '-m', 'pip', 'install', '--quiet', '--upgrade', '--no-deps', '--only-binary=:all:'];
+export function pipInstall(folder: string, requirements: readonly string[], python = 'python3'): string[] {
+  const pip = [python, '-m', 'pip', 'install', '--quiet', '--upgrade', '--no-deps', '--only-binary=:all:'];
   return [...pip, '--target', folder, ...requirements];
 }

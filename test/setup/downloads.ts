@@ -7,14 +7,14 @@ import { GLUE_DOWNLOADS } from '../integration/glue/programs.js';
 import { DEBEZIUM } from '../integration/tables/programs.js';
 import { PLATFORMATIC_FOLDER } from '../support/consumers/libraries.js';
 import { testSuite } from '../support/fuzz-mode.js';
-import { IGGY_CLIENTS, IGGY_LIBRARY } from '../support/iggy/makers-client.js';
-import { findOnPath } from '../support/installed.js';
+import { iggyClientDownloads } from '../support/iggy/makers-client.js';
+import { findIggyPython, findOnPath } from '../support/installed.js';
 import { KAFKA_TOOLS } from '../support/kafka/kafka-broker-tools.js';
 import { fetchKafkaCommand, KAFKA_VERSION, kafkaFolder, testedKafkaVersions } from '../support/kafka/kafka-broker.js';
 import { NEWEST_NODES, nodeDownload, RELEASE_NODES } from './nodes.js';
-import { type Download, pipDownload } from './download.js';
+import type { Download } from './download.js';
 import { DUCKDB } from './duckdb.js';
-import { ARCHIVE_TOOLS, HELM, KUBERNETES } from './conda.js';
+import { ARCHIVE_TOOLS, HELM, IGGY_PYTHON, KUBERNETES } from './conda.js';
 import { PYTHON_TOOLS } from './python-tools.js';
 
 export function downloads(): Download[] {
@@ -31,9 +31,8 @@ export function downloads(): Download[] {
     KAFKA_TOOLS,
     INSTALLS.olderSarama.download,
     PYTHON_TOOLS,
-    ...Object.values(IGGY_CLIENTS)
-      .flat()
-      .map((version) => pipDownload(IGGY_LIBRARY, version)),
+    ...(findIggyPython() === undefined ? [IGGY_PYTHON] : []),
+    ...iggyClientDownloads(),
     {
       what: '@platformatic/kafka',
       tool: 'npm',

@@ -2,7 +2,7 @@
  * Installs the missing programs with apt, as root or through sudo. If that is not possible, it says what to install.
  * The machine is a parameter, so that tests can try every case without installing anything.
  */
-import { GO_MINOR_MIN, JAVA_VERSION_MIN } from '../support/installed.js';
+import { GO_MINOR_MIN, IGGY_PYTHON_VERSION, JAVA_VERSION_MIN } from '../support/installed.js';
 
 /** A failure that the user can fix. It is printed without a stack trace. */
 export class SetupError extends Error {}
@@ -96,7 +96,9 @@ const PROGRAMS = {
     macos: 'brew install helm',
   },
   micromamba: {
-    what: "micromamba, to fetch Kubernetes's API server (see https://mamba.readthedocs.io)",
+    what:
+      `micromamba, to fetch python${IGGY_PYTHON_VERSION} and helm if PATH lacks them, and the release suite's ` +
+      'Kubernetes (see https://mamba.readthedocs.io)',
     apt: undefined,
     dnf: 'micromamba',
     macos: 'brew install micromamba',

@@ -22,6 +22,7 @@ import {
   namesNewGo,
   outputOf,
 } from '../support/installed.js';
+import { HELM } from './conda.js';
 import { type Download, TOOL_SETTINGS } from './download.js';
 import { downloads } from './downloads.js';
 import { installPrograms, type Machine, type Program, SetupError } from './install-programs.js';
@@ -58,8 +59,10 @@ const machine: Machine = {
       !['buildah', 'newuidmap', 'ip'].every(machine.hasCommand)
     )
       missing.push('buildah');
-    if (tools.has('micromamba') && !machine.hasCommand('micromamba'))
-      missing.push(testSuite === 'release' ? 'micromamba' : 'helm');
+    if (tools.has('micromamba') && !machine.hasCommand('micromamba')) {
+      const lacksOnlyHelm = missingDownloads().every((one) => one.tool !== 'micromamba' || one === HELM);
+      missing.push(lacksOnlyHelm ? 'helm' : 'micromamba');
+    }
     return missing;
   },
   say: (text) => console.log(text),

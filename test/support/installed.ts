@@ -13,6 +13,9 @@ export const GO_MINOR_MIN = 26;
 /** The version of Helm that the set-up fetches if `PATH` has none. */
 export const HELM_VERSION = '4.2.0';
 
+/** Iggy's Python clients run on this version, because none of them has a wheel for Python 3.14 or later. */
+export const IGGY_PYTHON_VERSION = '3.13';
+
 /** With this library in `LD_PRELOAD`, a program takes its host names from the file in `NSS_WRAPPER_HOSTS`. */
 export const NSS_WRAPPER = 'libnss_wrapper.so';
 
@@ -81,6 +84,17 @@ export function findNodeExporter(): string | undefined {
 /** Returns the Helm on `PATH`, or else the place where the set-up puts one. */
 export function helmProgram(): string {
   return findOnPath('helm') ?? join(cacheFolder(`helm-${HELM_VERSION}`), 'bin/helm');
+}
+
+/** Returns the Python for Iggy's clients if `PATH` has one. It is run, because pyenv also lists inactive versions. */
+export function findIggyPython(): string | undefined {
+  const name = `python${IGGY_PYTHON_VERSION}`;
+  return outputOf(name, '-c', 'import pip') === undefined ? undefined : name;
+}
+
+/** Returns that Python, or else the place where the set-up puts one. */
+export function iggyPythonProgram(): string {
+  return findIggyPython() ?? join(cacheFolder(`python-${IGGY_PYTHON_VERSION}`), 'bin/python3');
 }
 
 /** True if the `java` on `PATH` is new enough and has a compiler: tests run Java programs from their source. */
