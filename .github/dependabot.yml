@@ -14,8 +14,6 @@ updates:
       - { dependency-name: '@types/node', update-types: ['version-update:semver-major'] }
       # TypeDoc and the mutation tests use the API of TypeScript 6.
       - { dependency-name: typescript, update-types: ['version-update:semver-major'] }
-      # Vitest 5 needs Node 22.
-      - { dependency-name: vitest, update-types: ['version-update:semver-major'] }
 
   - package-ecosystem: cargo
     directory: /src/rust

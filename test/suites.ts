@@ -57,10 +57,9 @@ export const FULL_AT_RELEASE: readonly string[] = [
   'engine/filter/two-valued-differential',
 ];
 
-/** These run some of their Nodes, brokers or logins at a release, and the others at night. */
+/** These run some of their brokers or logins at a release, and the others at night. */
 export const REST_AT_NIGHT: readonly string[] = [
   'integration/listener/deployment.release',
-  'integration/nodes/versions.release',
   'integration/private-views/clients.release',
 ];
 

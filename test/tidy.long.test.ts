@@ -45,3 +45,10 @@ it('only the tests in test/bench import benchmarks', () => {
   expect(importers).toContain('test/bench/comparison.test.ts');
   expect(importers.filter((file) => !file.startsWith('test/bench/'))).toEqual([]);
 });
+
+it('each property of fast-check is awaited, because it would otherwise pass without running', () => {
+  const files = filesIn('test').filter((file) => file.endsWith('.ts'));
+  const isUnawaited = (file: string) =>
+    /(?<!await )\bfc\.(assert|sample)\(/.test(readFileSync(join(ROOT, file), 'utf8'));
+  expect(files.filter(isUnawaited)).toEqual([]);
+});

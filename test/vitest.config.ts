@@ -18,7 +18,6 @@ import { availableParallelism } from 'node:os';
 import { dirname, join, relative, resolve } from 'node:path';
 import { defineConfig, type Plugin, type TestProjectInlineConfiguration } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
-import { useMaintainedNode } from './setup/nodes.js';
 import { EARLY_FAILURES, fileTimes } from './setup/reporters.js';
 import {
   contains,
@@ -175,8 +174,6 @@ process.env['XDG_CONFIG_HOME'] = join(ROOT, 'node_modules/.cache/no-configuratio
 if (testSize !== 'full') delete process.env['NODE_EXTRA_CA_CERTS'];
 
 replaceAwsVariables(process.env);
-
-if (testSuite === 'release') useMaintainedNode();
 
 if (isRandom) {
   process.env['TEST_SEED'] ??= String(Date.now() % 2 ** 31);

@@ -141,9 +141,9 @@ function yieldCore(): void {
   Atomics.wait(NEVER_NOTIFIED, 0, 0, 0.001);
 }
 
-/** This thread's CPU time. Before Node 22.19, only that of the whole process is available. */
+/** This thread's CPU time. */
 function cpuMs(): number {
-  const { user, system } = (process as { threadCpuUsage?(): NodeJS.CpuUsage }).threadCpuUsage?.() ?? process.cpuUsage();
+  const { user, system } = process.threadCpuUsage();
   return (user + system) / 1000;
 }
 

@@ -38,15 +38,14 @@ jobs:
     env:
       CHROMIUM: /usr/bin/google-chrome
       # A newer clippy may have new warnings, which would fail the lint without a commit.
-      RUSTUP_TOOLCHAIN: '1.95'
+      RUSTUP_TOOLCHAIN: '1.100'
     steps:
       - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - uses: actions/setup-node@v7
         with:
-          # The integration suite also fetches the newest Nodes, and runs searches and views on them.
-          node-version: '20'
+          node-version: '26'
           cache: npm
       # Ubuntu's own Go is too old for the Kafka clients.
       - uses: actions/setup-go@v7
@@ -75,7 +74,7 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-node@v7
         with:
-          node-version: '24'
+          node-version: '26'
           cache: npm
       - uses: actions/setup-go@v7
         with:
@@ -92,10 +91,10 @@ jobs:
       fail-fast: false
       matrix:
         os: [ubuntu-24.04]
-        # A test keeps this list in step with test/setup/nodes.ts and `engines`.
-        node: ['20.19.0', '22.13.0', '22', '24', '26']
+        # A test keeps this list in step with `engines`.
+        node: ['26']
         include:
-          - { os: macos-15, node: '24' }
+          - { os: macos-15, node: '26' }
     steps:
       - uses: actions/checkout@v7
         with:

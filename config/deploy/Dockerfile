@@ -1,6 +1,6 @@
 # Winnow's image. Build it in the root of a clone (see docs/operating/deploy.md):
 #   docker build -f config/deploy/Dockerfile -t winnow:0.9.0 .
-ARG NODE_IMAGE=node:24-bookworm-slim
+ARG NODE_IMAGE=node:26-bookworm-slim
 
 FROM ${NODE_IMAGE} AS build
 WORKDIR /opt/build

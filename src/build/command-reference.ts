@@ -3,7 +3,6 @@
  *
  * A flag that means the same in several commands is printed once, at the end.
  */
-import { groupBy } from '../core/group-by.js';
 import { newProgram } from '../cli/program.js';
 import { code, codeList, table } from './markdown.js';
 
@@ -27,7 +26,7 @@ export function commandTables(): string {
   const shared = flags.filter(({ commands }) => commands.length >= SHARED_FROM);
   const own = flags.filter((flag) => !shared.includes(flag));
 
-  const tasks = groupBy(program.commands, (command) => command.helpGroup().replace(/:$/, ''));
+  const tasks = Map.groupBy(program.commands, (command) => command.helpGroup().replace(/:$/, ''));
   const taskTables = Array.from(tasks, ([task, commands]) => {
     const rows = commands
       .flatMap(leavesOf)
@@ -38,7 +37,7 @@ export function commandTables(): string {
     return `## ${task}\n\n${table(['Command or flag', 'Meaning'], rows)}`;
   });
 
-  const byCommandNames = groupBy(shared, ({ commands }) => codeList(namesOf(commands, program)));
+  const byCommandNames = Map.groupBy(shared, ({ commands }) => codeList(namesOf(commands, program)));
   const sharedRows = [...byCommandNames].flatMap(([commandNames, sharedFlags]) =>
     sharedFlags.map(({ row }, index) => [...row, index === 0 ? commandNames : 'the same']),
   );

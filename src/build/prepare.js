@@ -16,15 +16,14 @@ const needsBundle = isGlobal || command === 'pack' || command === 'publish';
 /** For an install from git, npm builds in a clone that it then deletes. */
 const isTemporary = /[\\/]tmp[\\/]git-clone[^\\/]*$/.test(process.cwd());
 const hasCompiler = existsSync('node_modules/typescript');
-const [major, minor] = process.versions.node.split('.').map(Number);
 
-if (major > 22 || (major === 22 && minor >= 12) || (major === 20 && minor >= 19)) {
+if (parseInt(process.versions.node) >= 26) {
   import('rolldown').then(
     () => prepare(true),
     () => prepare(false),
   );
 } else {
-  console.error(`winnow: Node ${process.versions.node} is too old. Use Node 22.13 or later, or Node 20 from 20.19 on.`);
+  console.error(`winnow: Node ${process.versions.node} is too old. Use Node 26 or later.`);
   process.exitCode = 1;
 }
 

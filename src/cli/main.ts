@@ -12,15 +12,6 @@ import type * as Program from './program.js';
 
 const BUNDLE = '../../bundle/start.cjs';
 
-/**
- * Other versions can't `require` an ES module, which some of our libraries are. `engines` also leaves out 22.12 and 23.
- * They work, but Node may print a warning about that.
- */
-function canRun(version: string): boolean {
-  const [major = 0, minor = 0] = version.split('.').map(Number);
-  return major > 22 || (major === 22 && minor >= 12) || (major === 20 && minor >= 19);
-}
-
 async function run(): Promise<void> {
   // An `import` of a built-in module also loads all its lazy parts, for example the streams of `node:fs`.
   const { existsSync } = process.getBuiltinModule('node:fs');
@@ -38,10 +29,10 @@ function failUnfinished(): void {
   process.exitCode = 2;
 }
 
-if (canRun(process.versions.node)) {
+if (parseInt(process.versions.node) >= 26) {
   process.once('beforeExit', failUnfinished);
   void run().then(() => process.off('beforeExit', failUnfinished));
 } else {
-  console.error(`winnow: Node ${process.versions.node} is too old. Use Node 22.13 or later, or Node 20 from 20.19 on.`);
+  console.error(`winnow: Node ${process.versions.node} is too old. Use Node 26 or later.`);
   process.exitCode = 2;
 }

@@ -156,7 +156,7 @@ export class Handshakes {
   }
 }
 
-/** Undefined if the client sent no certificate. In Node 20, `getPeerX509Certificate` leaks the rest of the chain. */
+/** Undefined if the client sent no certificate. */
 export function peerCertificateOf(socket: TLSSocket): PeerCertificate | undefined {
   // Node gives an empty object without a certificate, and null for a closed socket.
   const certificate: PeerCertificate | null = socket.getPeerCertificate();

@@ -11,7 +11,7 @@ import type { ServerTls } from './tls-settings.js';
 
 const SERVER_AUTH_OID = '1.3.6.1.5.5.7.3.1';
 
-/** The least that OpenSSL accepts at security level 2, which is the default of Debian's curl and of Node 24. */
+/** The least that OpenSSL accepts at security level 2, which is the default of Debian's curl and of Node. */
 const RSA_BITS_MIN = 2048;
 
 /** As in `Example Intermediate CA`, `Example Issuing CA 2` and `example-sub-ca`. */

@@ -18,9 +18,7 @@ export function systemAuthorities(): string[] {
   const { SSL_CERT_FILE, SSL_CERT_DIR = '/etc/ssl/certs', NODE_EXTRA_CA_CERTS } = process.env;
   const inFolders = SSL_CERT_DIR.split(delimiter).flatMap((folder) => hashedFilesIn(folder) ?? []);
   const files = [SSL_CERT_FILE ?? BUNDLES.find(existsSync), NODE_EXTRA_CA_CERTS, ...inFolders];
-  // Node 20 lacks this function, so it can't be imported by name.
-  const tls = process.getBuiltinModule('node:tls');
-  const ofNode = (tls as { getCACertificates?: () => string[] }).getCACertificates?.() ?? tls.rootCertificates;
+  const ofNode = process.getBuiltinModule('node:tls').getCACertificates();
   const blocks = [...ofNode, ...files.map((file) => textOf(file))].flatMap(pemBlocks).filter(isCertificate);
   return [...new Set(blocks.map(({ text }) => text))];
 }

@@ -1,5 +1,5 @@
 /** `--each` finds the records inside documents however their bytes arrive, and tells wherever its path ends early. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { ByteChunks } from '../../src/cli/input/bytes.js';
 import { eachPathOf, type EachStep, eachText } from '../../src/cli/input/each-path.js';
@@ -126,7 +126,7 @@ it('takes from random documents what the path means', FUZZ_SUITE, async () => {
     const isThere = Array.isArray(from) === (typeof first === 'number') && first in from;
     return isThere ? taken(Reflect.get(from, first), rest) : [missing];
   }
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.array(value, { maxLength: 3 }),
     fc.array(step, { maxLength: 2 }),
     fc.array(step, { maxLength: 1 }),

@@ -1,5 +1,5 @@
 /** How a table with `tenants` becomes views, and that no value or filter lets two of them share a record. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { entriesIn } from '../../src/cli/apply/catalog-file.js';
 import type { ApplyEntry } from '../../src/cli/apply/entry.js';
@@ -180,7 +180,7 @@ describe.each(WALKER_ENGINES)('the views of tenants, with $name', FUZZ_SUITE, (e
     return program;
   };
 
-  it("give a record to its own tenant if the table's filter selects it, and never to another", () => {
+  it("give a record to its own tenant if the table's filter selects it, and never to another", async () => {
     const numRuns = fuzzScale(2000, 20_000);
     let delivered = 0;
     const property = fc.property(TABLES, ({ field, afterField, filter, tenants }) => {
@@ -204,7 +204,7 @@ describe.each(WALKER_ENGINES)('the views of tenants, with $name', FUZZ_SUITE, (e
         if (isOwed) delivered += 1;
       }
     });
-    fc.assert(property, { numRuns, seed: fuzzSeed(1) });
+    await fc.assert(property, { numRuns, seed: fuzzSeed(1) });
     expect(delivered).toBeGreaterThan(numRuns / 2);
   });
 

@@ -1,5 +1,5 @@
 /** `record.json()` parses like `JSON.parse`, except that it rounds no integer. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { parseExactly } from '../../src/client/exact-parse.js';
 import { exactText } from '../../src/core/json/exact-text.js';
@@ -42,7 +42,7 @@ it('reads a deeply nested integer', () => {
   expect(value).toBe(2n ** 53n + 1n);
 });
 
-it('gives back any value that was written exactly', () => {
+it('gives back any value that was written exactly', async () => {
   const text = fc.string({ unit: fc.constantFrom('"', '\\', ',', ':', ' ', '-', 'é', '\n', BIG) });
   const integer = fc
     .bigInt(-(2n ** 64n), 2n ** 64n)
@@ -59,7 +59,7 @@ it('gives back any value that was written exactly', () => {
       fc.dictionary(text, inner('value')),
     ),
   }));
-  fc.assert(
+  await fc.assert(
     fc.property(value, (one) => void expect(parseExactly(exactText(one))).toEqual(one)),
     { seed: 1, numRuns: 300 },
   );

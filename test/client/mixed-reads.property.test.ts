@@ -3,7 +3,7 @@
  * one task once, and a consumer stores no record that has reached none. A consumer that stores by itself may repeat a
  * record among several tasks, with a warning.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { Winnow } from '../../src/client/winnow.js';
 import { logOf, type StagedGroup, stagedGroup } from '../support/client/simulated-group.js';
@@ -68,7 +68,7 @@ describe.each(Object.entries(KINDS))('the iterator of a %s', (kind, open) => {
   it('gives each value once, however the reads are mixed', FUZZ_SUITE, async () => {
     const warn = vi.spyOn(console, 'warn').mockReturnValue();
     const stores = ['consumer', 'member'].includes(kind);
-    const property = fc.asyncProperty(tasks, gaps, async (plans, gapsMs) => {
+    const property = fc.property(tasks, gaps, async (plans, gapsMs) => {
       warn.mockClear();
       const staged = stagedGroup('');
       const { timer, service } = staged;

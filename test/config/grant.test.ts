@@ -1,5 +1,5 @@
 /** What a grant's text means, and that nothing wider is ever read out of it. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { readApiKeys } from '../../src/config/grant.js';
@@ -46,10 +46,10 @@ describe('a pattern', () => {
     expect(readPattern(text)).toBeUndefined();
   });
 
-  it('means what a regular expression of it means', () => {
+  it('means what a regular expression of it means', async () => {
     const letters = fc.array(fc.constantFrom('a', 'b', '*'), { minLength: 1, maxLength: 8 });
     const text = fc.array(fc.constantFrom('a', 'b'), { maxLength: 10 });
-    fc.assert(
+    await fc.assert(
       fc.property(letters, text, (pattern, name) => {
         const meant = new RegExp(`^${pattern.join('').replaceAll('*', '.*')}$`, 's').test(name.join(''));
         expect(grants(`${pattern.join('')}/x`, name.join(''), 'x')).toBe(meant);

@@ -1,5 +1,5 @@
 /** How roles and `auth.groups` are read, and that several of them never allow more than one of them does. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { readWords } from '../../src/config/grant.js';
 import { type GroupGrants, grantOfGroups, readGroupGrants } from '../../src/config/group-grants.js';
@@ -43,7 +43,7 @@ it.each([
   expect(mayScan(grantOf(words), path, place)).toBe(expected);
 });
 
-it('joined grants allow exactly the reads that one of them allows', () => {
+it('joined grants allow exactly the reads that one of them allows', async () => {
   const grants = [
     'searcher:kafka/orders',
     'searcher:shop/pay*',
@@ -61,7 +61,7 @@ it('joined grants allow exactly the reads that one of them allows', () => {
     fc.constantFrom({ broker: 'kafka' }, { broker: 'iggy' }, { store: 'data' }, file('shop/payroll/1/a'), {}),
     fc.constantFrom(undefined, 'billing'),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.subarray(grants, { maxLength: 3 }), reads, (some, wanted) => {
       expect(mayScan(joinGrants(some), ...wanted)).toBe(some.some((one) => mayScan(one, ...wanted)));
     }),

@@ -146,7 +146,7 @@ describe.each(Object.entries(PORTS))('the %s port', (section, open) => {
   });
 });
 
-// Node 24 refuses to load the shorter key, so this test starts no port.
+// Node refuses to load the shorter key, so this test starts no port.
 it.each([
   [1024, [expect.stringContaining('CN=rsa with an RSA key of 1024 bits')]],
   [2048, []],

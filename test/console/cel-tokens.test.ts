@@ -1,5 +1,5 @@
 /** The console's tokenizer of CEL. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { indexOfByte, tokensOf } from '../../src/console/cel/tokens.js';
 
@@ -36,8 +36,8 @@ test('a string without its closing quote ends with its line', () => {
   expect(tokensOf('"a\\"\nb')).toMatchObject([{ text: '"a\\"', isOpen: true }, { text: 'b' }]);
 });
 
-test('the tokens of any text hold all of it but its white space', () => {
-  fc.assert(
+test('the tokens of any text hold all of it but its white space', async () => {
+  await fc.assert(
     fc.property(fc.string({ unit: fc.constantFrom(...'"\'\\rb1.e/ \n=😀') }), (text) => {
       const parts = tokensOf(text).map(({ from, to }) => text.slice(from, to));
       expect(parts.join('').replace(/\s/g, '')).toBe(text.replace(/\s/g, ''));

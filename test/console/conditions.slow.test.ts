@@ -1,5 +1,5 @@
 /** The rows of the visual editor mean what the text means, as the service's own compiler reads it. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { DECIMAL, NUMBER, TEXT } from '../../src/console/cel/literals.js';
 import { joinFilter, splitFilter } from '../../src/console/cel/parts.js';
@@ -68,7 +68,7 @@ const conditions = fc
   );
 
 describe('a row', () => {
-  it('is valid CEL, stays one row, and is read as it was written', FUZZ_SUITE, () => {
+  it('is valid CEL, stays one row, and is read as it was written', FUZZ_SUITE, async () => {
     const property = fc.property(conditions, (condition) => {
       const { text, problem } = writeCondition(condition);
       expect(problem).toBeUndefined();
@@ -76,7 +76,7 @@ describe('a row', () => {
       expect(splitFilter(text)!.parts).toEqual([text]);
       expect(readCondition(text), text).toContainEqual(condition);
     });
-    fc.assert(property, { numRuns: fuzzScale(2000) });
+    await fc.assert(property, { numRuns: fuzzScale(2000) });
   });
 
   it.each([
@@ -120,11 +120,11 @@ describe('a row', () => {
 });
 
 describe('the rows of a filter', () => {
-  it('give the same digest when each is written again', FUZZ_SUITE, () => {
+  it('give the same digest when each is written again', FUZZ_SUITE, async () => {
     const random = new Seeded(fuzzSeed(30));
     let simple = 0;
     for (let round = 0; round < fuzzScale(500); round++) {
-      const rows = fc.sample(conditions, { seed: round, numRuns: 2 }).map((one) => writeCondition(one).text);
+      const rows = (await fc.sample(conditions, { seed: round, numRuns: 2 })).map((one) => writeCondition(one).text);
       const text = [randomExpression(random), ...rows, randomExpression(random)].reduce(
         (before, part) => before + random.pick([' && ', '&&', '||', ' // a || "b\n && ', '\n|| ']) + part,
       );
@@ -168,7 +168,7 @@ describe('the branches of a filter', () => {
     ['(a && ) || () ||', [['a', '… == …'], ['()'], ['… == …']]],
   ])('are read from %j', (text, expected) => expect(textsOf(read(text))).toEqual(expected));
 
-  it('keep every other condition in its place when one is added, changed or removed', FUZZ_SUITE, () => {
+  it('keep every other condition in its place when one is added, changed or removed', FUZZ_SUITE, async () => {
     const rowTexts = fc.oneof(
       conditions.map((one) => writeCondition(one).text),
       fc.constantFrom("a=='x'", '(b || c)', '!(a && b)', '(a ? b : c)', '(a == 1)', 'a // ) || b\n == 1'),
@@ -194,7 +194,7 @@ describe('the branches of a filter', () => {
         expect(textsOf(before)).toEqual(texts);
       },
     );
-    fc.assert(property, { numRuns: fuzzScale(100) });
+    await fc.assert(property, { numRuns: fuzzScale(100) });
   });
 
   it('make no valid filter while one is unfinished, or when none is left', () => {

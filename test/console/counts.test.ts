@@ -1,5 +1,5 @@
 /** The console's counts of matches: by field, and as bars. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, expect, test, vi } from 'vitest';
 import type { SearchRecord } from '../../src/client/client.js';
 import { type ChartFrame, chartOf, chartTimeText } from '../../src/console/counts/chart.js';
@@ -22,13 +22,13 @@ function figuresOfValues(type: string, values: string[]): ReturnType<typeof figu
 
 afterEach(() => void vi.restoreAllMocks());
 
-test('every match is in one bar or counted as timeless, and the bars fit the chart', () => {
+test('every match is in one bar or counted as timeless, and the bars fit the chart', async () => {
   const interval = fc.record({
     startMs: fc.oneof(fc.integer(), fc.maxSafeNat(), fc.integer({ min: 1e12, max: 2e12 })),
     value: fc.option(fc.string({ maxLength: 1 }), { nil: undefined }),
     count: fc.integer({ min: 1, max: 1e6 }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(interval, { maxLength: 30 }), (intervals) => {
       const chart = chartOf({ everyMs: 1, intervals }, FRAME);
       fc.pre(chart !== undefined);

@@ -1,5 +1,5 @@
 /** The console's reader of JSON, and the value of a record at a path. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { celField, type SearchRecord } from '../../src/client/client.js';
 import { otherThan } from '../../src/console/cel/paths.js';
@@ -26,9 +26,9 @@ test('a windowed text is tested as the key itself, and a text in Avro as the dec
   expect(owners).toEqual(['record.key', 'decoded(record.key)']);
 });
 
-test('any JSON is read and indented as JSON.parse and JSON.stringify do it', () => {
+test('any JSON is read and indented as JSON.parse and JSON.stringify do it', async () => {
   const values = fc.jsonValue({ maxDepth: 5 });
-  fc.assert(
+  await fc.assert(
     fc.property(values, fc.nat(2), (value, spaces) => {
       const text = JSON.stringify(value, null, spaces);
       expect(JSON.stringify(rebuilt(jsonOf(text)), null, spaces)).toBe(text);
@@ -61,13 +61,13 @@ test('wherever a text is cut, no start of a value passes for the value', () => {
       expect(child.isCut ? whole.get(name)!.text.slice(0, child.text.length) : whole.get(name)!.text).toBe(child.text);
 });
 
-test('a path is read as the client writes it', () => {
+test('a path is read as the client writes it', async () => {
   const names = fc.oneof(
     fc.string({ unit: 'binary' }),
     fc.constantFrom('in', 'as', 'headers', 'record', 'payload', 'key'),
   );
   const owners = fc.constantFrom('payload', 'headers', 'record.key');
-  fc.assert(
+  await fc.assert(
     fc.property(owners, fc.array(fc.oneof(names, fc.nat())), (owner, steps) => {
       expect(pathOf(String(celField(steps, owner)))).toEqual({ owner, steps });
     }),

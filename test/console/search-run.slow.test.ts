@@ -1,5 +1,5 @@
 /** The console's search without a DOM: its rows, its status line and its export, over the real client. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { Winnow } from '../../src/client/client.js';
 import { CountRun } from '../../src/console/counts/count-run.js';
@@ -146,7 +146,7 @@ test('a search that is cut off or stopped anywhere, and continued, gives and cou
     { maxLength: 4 },
   );
   await fc.assert(
-    fc.asyncProperty(breaks, async (plans) => {
+    fc.property(breaks, async (plans) => {
       const service = new Service();
       const given: number[] = [];
       const reading = new SearchReader(service.winnow, QUESTION, {

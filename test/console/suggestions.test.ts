@@ -1,5 +1,5 @@
 /** What the console's editor offers to type next. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { KnownField } from '../../src/console/cel/fields.js';
 import { suggestionsAfter } from '../../src/console/editor/suggestions.js';
@@ -70,9 +70,9 @@ test('only numbers and times are offered an order', () => {
   expect(outcomes('customer.name ')).not.toContain('customer.name > ');
 });
 
-test('a suggestion begins inside the text, whatever is typed', () => {
+test('a suggestion begins inside the text, whatever is typed', async () => {
   const parts = ['items', 'status', 'in', 'exists', ' ', '==', '&&', '1', ...'.,()[]"!é'];
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string({ unit: fc.constantFrom(...parts) }), (text) =>
       suggestionsAfter(text, FIELDS).every(({ from }) => from >= 0 && from <= text.length),
     ),

@@ -2,7 +2,7 @@
  * The exact reader against `JSON.parse` (which agrees on what is valid text, except that it repairs nothing here) and
  * against stated places, bounds and exact numbers.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { readJson, readJsonBytes, type JsonDocument } from '../../src/core/json/exact-json.js';
 import type { JsonNode } from '../../src/core/json/json-node.js';
@@ -70,8 +70,8 @@ const plain = (text: string): unknown => {
 };
 
 describe('reading', () => {
-  it('agrees with JSON.parse on random values in any layout', () => {
-    fc.assert(
+  it('agrees with JSON.parse on random values in any layout', async () => {
+    await fc.assert(
       fc.property(
         fc.json({ maxDepth: 6, stringUnit: 'binary' }),
         fc.constantFrom('', ' ', '\t', '  '),

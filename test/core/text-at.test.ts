@@ -1,5 +1,5 @@
 /** Cutting values out of JSON text. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { textAt } from '../../src/core/json/text-at.js';
 import type { Path } from '../../src/core/record/path.js';
@@ -11,9 +11,9 @@ function* valuesIn(value: unknown, path: Path = []): Generator<[Path, unknown]> 
     yield* valuesIn(child, [...path, Array.isArray(value) ? Number(key) : key]);
 }
 
-it('finds every value that JSON.parse finds, and none beside them', () => {
+it('finds every value that JSON.parse finds, and none beside them', async () => {
   const stringUnit = fc.constantFrom(...'a"\\,:{}[] é');
-  fc.assert(
+  await fc.assert(
     fc.property(fc.jsonValue({ stringUnit }), fc.nat(2), (whole, indent) => {
       const json = JSON.stringify(whole, undefined, indent);
       for (const [path, value] of valuesIn(JSON.parse(json))) {

@@ -4,8 +4,7 @@ import { cel } from '../../src/client/client.js';
 import { compileFilter, type SampleRecord } from '../../src/guard/guard.js';
 import { problemFrom } from '../support/refused.js';
 
-/** Node 20 has no `rawJSON`. */
-const rawJSON = Reflect.get(JSON, 'rawJSON') ?? BigInt;
+const rawJSON = Reflect.get(JSON, 'rawJSON');
 const ORDER = {
   kind: 'avro',
   schema: '{"type":"record","name":"Order","fields":[{"name":"qty","type":"int"}]}',

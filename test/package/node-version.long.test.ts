@@ -15,16 +15,16 @@ function runAs(version: string, ...words: string[]) {
 
 it('engines has only versions that are accepted below', () => {
   const { engines } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
-  expect(engines.node).toBe('^20.19.0 || ^22.13.0 || >=24.0.0');
+  expect(engines.node).toBe('>=26.0.0');
 });
 
-it.each(['20.19.0', '22.12.0', '24.0.0'])('accepts Node %s', (version) => {
+it.each(['26.0.0', '28.1.0'])('accepts Node %s', (version) => {
   expect(runAs(version, MAIN, '--version')).toMatchObject({ status: 0, stderr: '' });
   expect(runAs(version, join(ROOT, 'src/build/prepare.js')).stderr).not.toContain('too old');
 });
 
-it.each(['20.18.3', '21.7.3', '22.11.0'])('refuses Node %s in one line', (version) => {
-  const stderr = `winnow: Node ${version} is too old. Use Node 22.13 or later, or Node 20 from 20.19 on.\n`;
+it.each(['20.20.2', '24.24.0', '25.9.0'])('refuses Node %s in one line', (version) => {
+  const stderr = `winnow: Node ${version} is too old. Use Node 26 or later.\n`;
   expect(runAs(version, MAIN, '--version')).toMatchObject({ status: 2, stdout: '', stderr });
   expect(runAs(version, join(ROOT, 'src/build/prepare.js'))).toMatchObject({ status: 1, stderr });
 });

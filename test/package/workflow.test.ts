@@ -4,7 +4,6 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { read, ROOT } from '../docs/pages.js';
-import { SUPPORTED_NODES } from '../setup/nodes.js';
 
 const WORKFLOW = parse(read('.github/workflows/ci.yml'));
 const NODES: string[] = WORKFLOW.jobs.quick.strategy.matrix.node;
@@ -38,16 +37,8 @@ it('has a job for each step of .ci/run', () => {
   expect(inMatrix.filter((step) => !SCRIPT.includes(`step_${step}()`))).toEqual([]);
 });
 
-it('runs npm test on each supported Node', () => {
-  expect(NODES).toEqual(SUPPORTED_NODES);
-});
-
-it('tries each range of engines, and no Node that is older', () => {
-  const ranges: string[] = JSON.parse(read('package.json')).engines.node.split(' || ');
-  // `^22.13.0` asks for exactly its oldest release, and `>=24.0.0` for the newest of 24.
-  const oldest = ranges.map((range) => range.replace(/^(\^|>=)|\.0\.0$/g, ''));
-  expect(NODES).toEqual(expect.arrayContaining(oldest));
-  expect(NODES[0]).toBe(oldest[0]);
+it('runs npm test on the Node that engines names', () => {
+  expect(NODES.map((major) => `>=${major}.0.0`)).toEqual([JSON.parse(read('package.json')).engines.node]);
 });
 
 it('lets no job do more than read the repository', () => {

@@ -1,5 +1,5 @@
 /** The sample of a topic: which records it takes, how it shares the budget, and what it says about the rest. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { createCliContext } from '../../src/cli/local-engine.js';
 import { PROCESS_CLOCK } from '../../src/core/clock.js';
@@ -46,7 +46,7 @@ const batches = fc.array(
 it('takes exactly the newest records of each partition, in even shares, and wastes none of the budget', async () => {
   const places = fc.constantFrom('broker' as const, 'kafka' as const, 'iggy' as const);
   const topics = fc.array(batches, { minLength: 1, maxLength: 4 });
-  const property = fc.asyncProperty(topics, places, fc.integer({ min: 1, max: 40 }), async (topic, place, budget) => {
+  const property = fc.property(topics, places, fc.integer({ min: 1, max: 40 }), async (topic, place, budget) => {
     const partitions = topic.map((all) =>
       all.reduce((partition, { gaps, ending }) => {
         const records = gaps.map((gap) => ({ ...recordOf(1), gap }));

@@ -1,4 +1,4 @@
-/** The brokers, client libraries and tools that tests need beside `node_modules`. All but Node are pinned. */
+/** The brokers, client libraries and tools that tests need beside `node_modules`. All are pinned. */
 import { CEL_GO } from '../engine/filter/dialect/cel/peers/cel-go.js';
 import { CLIENTS, MIRRORS } from '../integration/clients/clients.js';
 import { INSTALLS } from '../integration/clients/installs.js';
@@ -11,7 +11,7 @@ import { iggyClientDownloads } from '../support/iggy/makers-client.js';
 import { findIggyPython, findOnPath } from '../support/installed.js';
 import { KAFKA_TOOLS } from '../support/kafka/kafka-broker-tools.js';
 import { fetchKafkaCommand, KAFKA_VERSION, kafkaFolder, testedKafkaVersions } from '../support/kafka/kafka-broker.js';
-import { NEWEST_NODES, nodeDownload, RELEASE_NODES } from './nodes.js';
+import { nodeDownload, OLD_NODES } from './nodes.js';
 import type { Download } from './download.js';
 import { DUCKDB } from './duckdb.js';
 import { ARCHIVE_TOOLS, HELM, IGGY_PYTHON, KUBERNETES } from './conda.js';
@@ -43,7 +43,7 @@ export function downloads(): Download[] {
         ['npm', 'ci', '--prefix', PLATFORMATIC_FOLDER, '--ignore-scripts', '--no-audit', '--loglevel=error'],
       ],
     },
-    ...(testSuite === 'release' ? RELEASE_NODES : NEWEST_NODES).map(nodeDownload),
+    ...(testSuite === 'release' ? OLD_NODES : []).map(nodeDownload),
     ...(testSuite === 'release'
       ? [
           CEL_GO,

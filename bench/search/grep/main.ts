@@ -15,7 +15,6 @@ import { cell, timeCommand } from '../../support/time-command.js';
 import { GREP_CASES, type GrepCase, prepareInput, prepareOneLine } from './cases.js';
 import { type Build, compareFirstCommands } from './first-command.js';
 import { compareIdList } from './id-list.js';
-import { compareNodes } from './nodes.js';
 
 interface Side {
   readonly name: string;
@@ -27,17 +26,16 @@ interface Side {
 
 const { values } = parseArgs({
   options: {
-    mb: { type: 'string' },
+    mb: { type: 'string', default: '600' },
     rounds: { type: 'string', default: '3' },
     only: { type: 'string', multiple: true, default: [''] },
     'only-ids': { type: 'boolean', default: false },
-    'only-nodes': { type: 'boolean', default: false },
     python: { type: 'string', default: 'python3' },
     against: { type: 'string' },
     data: { type: 'string' },
   },
 });
-const mb = integer('--mb', values.mb ?? (values['only-nodes'] ? '60' : '600'), 1);
+const mb = integer('--mb', values.mb, 1);
 const rounds = integer('--rounds', values.rounds, 1);
 const folder = temporaryFolder('winnow-grep-');
 const data = resolve(values.data ?? folder);
@@ -51,9 +49,8 @@ const OTHER_TABLES = [
   { name: 'start-up', print: () => compareFirstCommands(builds, mb, data, folder) },
   { name: 'ids', print: () => compareIdList(OWN.main, mb, rounds, folder) },
 ];
-const NODES_TABLE = { name: 'nodes', print: () => compareNodes(OWN.main, mb, rounds, folder) };
 const only = values['only-ids'] ? ['ids'] : values.only;
-const cases = values['only-nodes'] ? [NODES_TABLE] : named(only, [...GREP_CASES, ...OTHER_TABLES]);
+const cases = named(only, [...GREP_CASES, ...OTHER_TABLES]);
 
 /** Returns the version that the command prints, or undefined if the tool is missing. */
 function versionOf(name: string, program: string, ...words: string[]): string | undefined {

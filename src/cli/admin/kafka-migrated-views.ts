@@ -3,7 +3,6 @@
  * Such a view delivers its future fields. The service's check has the `keep` list that ends this.
  */
 import type { Winnow } from '../../client/winnow.js';
-import { groupBy } from '../../core/group-by.js';
 import { filterOfSaved } from '../../core/options/saved-filter.js';
 import { listsIn } from '../../core/options/view-options.js';
 import { pathsOf } from '../../engine/scan/plan/field-lists.js';
@@ -20,7 +19,7 @@ export async function addMigratedViews(
   findings: KafkaFindings,
 ): Promise<void> {
   const candidates = privateViews.filter((view) => view.revision !== undefined);
-  const alike = groupBy(candidates, ({ topic, revision }) => JSON.stringify([topic, listsIn(revision!.beside)]));
+  const alike = Map.groupBy(candidates, ({ topic, revision }) => JSON.stringify([topic, listsIn(revision!.beside)]));
   for (const same of alike.values()) {
     const { name, revision } = same[0]!;
     const paths = pathsOf(listsIn(revision!.beside));

@@ -21,8 +21,6 @@ export async function killChildrenOnAbort<Result>(late: AbortSignal, work: () =>
     return await within.run(true, work);
   } finally {
     unsubscribe('child_process', note);
-    // Up to Node 22, an enabled AsyncLocalStorage slows every promise down.
-    within.disable();
   }
 }
 

@@ -26,7 +26,7 @@ export type SocketEvent =
   | { readonly kind: 'bytes'; readonly bytes: Uint8Array; readonly isWaiting: boolean }
   | { readonly kind: 'filled'; readonly length: number }
   /** The error is plain data, because an `Error` loses its code between threads. */
-  | { readonly kind: 'close'; readonly error: Pick<NodeJS.ErrnoException, 'code' | 'message'> | undefined };
+  | { readonly kind: 'close'; readonly error: { code: string | undefined; message: string } | undefined };
 
 export class ThreadSocket extends Duplex {
   /** Like `Socket.bytesRead`. */

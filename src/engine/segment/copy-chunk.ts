@@ -7,8 +7,7 @@ import { copyBytes } from '../../core/copy-bytes.js';
 const VIEW_BYTES_MIN = 64;
 
 /**
- * `copyToPage` copies shorter spans with `Buffer.copy`, which needs no view: 60 ns instead of 170 for 100 bytes on Node
- * 26. On Node 20, `Buffer.copy` is slower than `copyBytes` from about this length on.
+ * `copyToPage` copies shorter spans with `Buffer.copy`, which needs no view: 60 ns instead of 170 for 100 bytes.
  */
 const FILL_BYTES_MIN = 256;
 

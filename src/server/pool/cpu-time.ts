@@ -1,4 +1,4 @@
-/** Tells how much CPU time a worker thread has used. Node 20 can't, so Linux is asked directly. */
+/** Tells how much CPU time a worker thread has used. `Worker.cpuUsage` is asynchronous, so Linux is asked directly. */
 import { readFileSync, readlinkSync } from 'node:fs';
 
 /** Linux counts CPU time in hundredths of a second, whatever the kernel's own tick. */

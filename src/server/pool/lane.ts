@@ -50,7 +50,9 @@ export class Lane {
     port1.on('message', (message: ThreadMessage) => this.receive(message));
     this.threadStopped = new Promise((resolve) => port1.once('close', () => resolve()));
     const task: ThreadTask = { port: port2, largeRecord: this.largeRecord };
-    this.ended = threads.run(task, { transferList: [port2], signal: this.killer.signal }).then(
+    // Piscina's type follows the last overload of `postMessage`, which takes options. Piscina itself takes an array.
+    const transferList = [port2] as never;
+    this.ended = threads.run(task, { transferList, signal: this.killer.signal }).then(
       () => this.end(new Error('a thread stopped serving')),
       (thrown: unknown) => this.end(thrown instanceof Error ? thrown : new Error(String(thrown))),
     );

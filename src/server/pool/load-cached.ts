@@ -1,5 +1,5 @@
 /**
- * Loads the bundle's CommonJS files through the code cache, which the `require` of Node 20 can't do. Libraries are left
+ * Loads the bundle's CommonJS files through Winnow's own code cache. Libraries are left
  * to Node, except for the parser that nearly every command needs.
  *
  * Invariant: a file runs once on a thread, even if it is loaded through `createRequire` or Node has loaded it before.

@@ -1,6 +1,6 @@
 /**
- * Combines abort signals and a timeout. Don't use `AbortSignal.any` for this: on Node 20 it leaks memory on a
- * long-lived signal, and an `AbortSignal.timeout` passed to it may be garbage-collected and then never fires.
+ * Combines abort signals and a timeout. Unlike `AbortSignal.any`, the result can be aborted itself, which ends the
+ * timer and removes its listeners from long-lived signals at once.
  */
 import { setMaxListeners } from 'node:events';
 import { refuseClientGone, refuseShutdown } from './acquire.js';

@@ -13,7 +13,6 @@ import type { KafkaTopics } from '../../server/catalog/views/views.js';
 import type { ListenerSettings } from '../../config/listener-settings.js';
 import type { Clock } from '../../core/clock.js';
 import { asRefusal, Refusal } from '../../core/error-codes.js';
-import { groupBy } from '../../core/group-by.js';
 import * as limits from '../../core/limits/drift-limits.js';
 import { LOOKUP_ANSWER_MS_MAX } from '../../core/limits/status-limits.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
@@ -235,11 +234,11 @@ export class DriftWatch {
     const added = await this.stored.save(filters, {
       topicId: id,
       unixMs: unixMs(),
-      drifts: groupBy(found, ({ fieldKey, tenant }) => driftKey(fieldKey, tenant)),
+      drifts: Map.groupBy(found, ({ fieldKey, tenant }) => driftKey(fieldKey, tenant)),
       endOffsets,
       returnOffset: (key, range) => partitions[range.partition_id]?.returnOffset(key, range.offset, clock.nowMs()),
     });
-    for (const [field, concerned] of groupBy(added, ([, drift]) => drift.field)) {
+    for (const [field, concerned] of Map.groupBy(added, ([, drift]) => drift.field)) {
       const { change, partition, offset } = concerned[0]![1];
       const affectedFilters = [...new Set(concerned.map(([filter]) => filter))];
       const views = affectedFilters.filter(({ view }) => view).length;

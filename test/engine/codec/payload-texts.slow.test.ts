@@ -1,11 +1,11 @@
 /** The shortcuts with which texts are read from a binary payload and printed change no character. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { PayloadTexts } from '../../../src/engine/codec/payload-texts.js';
 import { Fault } from '../../../src/core/record/verdict.js';
 import { readableJson } from '../../../src/engine/filter/typed-values.js';
 
-it('texts of any length come back from any place of a payload, in any order', () => {
+it('texts of any length come back from any place of a payload, in any order', async () => {
   const text = fc.oneof(fc.string({ maxLength: 150, size: 'max' }), fc.string({ unit: 'binary' }));
   const property = fc.property(fc.array(text, { maxLength: 80, size: 'max' }), (written) => {
     const texts = new PayloadTexts(new TextEncoder().encode(`-${written.join('')}`).subarray(1));
@@ -14,7 +14,7 @@ it('texts of any length come back from any place of a payload, in any order', ()
     expect(places.map((place) => texts.between(...place))).toEqual(written);
     expect(places.toReversed().map((place) => texts.between(...place))).toEqual(written.toReversed());
   });
-  fc.assert(property, { numRuns: 50 });
+  await fc.assert(property, { numRuns: 50 });
 });
 
 it('a byte order mark stays, and half a character is a fault', () => {

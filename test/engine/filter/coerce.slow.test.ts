@@ -1,5 +1,5 @@
 /** Coerced values against an obvious restatement with big integers: decimals, instants, what does not parse. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   Decimal,
@@ -63,8 +63,8 @@ const decimalTexts = fc
   .tuple(fc.constantFrom('', '', '+', '-'), digits, fc.constantFrom('', '.', '.'), digits)
   .map((parts) => parts.join(''));
 
-test('decimal text parses by the grammar and compares exactly', () => {
-  fc.assert(
+test('decimal text parses by the grammar and compares exactly', async () => {
+  await fc.assert(
     fc.property(decimalTexts, decimalTexts, (a, b) => {
       const left = decimal(a);
       const right = decimal(b);
@@ -118,7 +118,7 @@ test('512 digits parse and 513 do not, leading zeros counted, whatever the sign 
   expect(decimal('9'.repeat(100_000))).toBeUndefined();
 });
 
-test('an integer is its own decimal text', () => {
+test('an integer is its own decimal text', async () => {
   const integers = fc.oneof(
     fc.bigInt({ min: INTEGER_MIN, max: INTEGER_MAX }),
     fc.maxSafeInteger().map(BigInt),
@@ -134,7 +134,7 @@ test('an integer is its own decimal text', () => {
       2n ** 32n * 10n ** 6n,
     ),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(integers, (value) => {
       const out = new Decimal();
       if (Number.isSafeInteger(Number(value))) decimalOfInteger(Float64Array.of(Number(value)), 0, out);
@@ -223,7 +223,7 @@ const UNITS = { epoch_seconds: 1_000_000n, epoch_millis: 1_000n, epoch_micros: 1
 
 test.each(['epoch_seconds', 'epoch_millis', 'epoch_micros'] as const)(
   '%s scales integers and integer text exactly and refuses what overflows',
-  (format) => {
+  async (format) => {
     const edges = [0n, 2n ** 53n, 2n ** 63n, 2n ** 63n / UNITS[format], 2n ** 64n - 5n]
       .flatMap((edge) => [-2n, -1n, 0n, 1n, 2n].map((by) => edge + by))
       .flatMap((value) => [value, -value]);
@@ -233,7 +233,7 @@ test.each(['epoch_seconds', 'epoch_millis', 'epoch_micros'] as const)(
       fc.bigInt({ min: -(10n ** 14n), max: 10n ** 14n }),
       fc.constantFrom(...edges),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(counts, fc.nat(3), fc.constantFrom('', '+'), (count, zeros, plus) => {
         const micros = count * UNITS[format];
         const expected = micros === BigInt.asIntN(64, micros) ? micros : undefined;
@@ -263,8 +263,8 @@ test.each(['epoch_seconds', 'epoch_millis', 'epoch_micros'] as const)(
   },
 );
 
-test('rfc 3339 instants are those of the calendar', () => {
-  fc.assert(
+test('rfc 3339 instants are those of the calendar', async () => {
+  await fc.assert(
     fc.property(
       fc.date({
         min: new Date('0000-01-01T00:00:00Z'),

@@ -1,5 +1,5 @@
 /** The comparison tables against brute force over every kind, literal and operator. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   Slots,
@@ -140,8 +140,8 @@ function order(value: bigint | number, literal: CompareLiteral): Order {
   return orderNumberAt(slots, 1, literal);
 }
 
-test('numbers are ordered as exact arithmetic orders them', () => {
-  fc.assert(
+test('numbers are ordered as exact arithmetic orders them', async () => {
+  await fc.assert(
     fc.property(values, values, (value, literal) => {
       const scalar: Scalar =
         typeof literal === 'bigint' ? { kind: 'integer', value: literal } : { kind: 'double', value: literal };
@@ -163,9 +163,9 @@ test('numbers are ordered as exact arithmetic orders them', () => {
   }
 });
 
-test('texts are ordered by code points, not by UTF-16 units', () => {
+test('texts are ordered by code points, not by UTF-16 units', async () => {
   const text = fc.string({ unit: fc.constantFrom('', 'a', 'b', 'é', '～', '🚢', '\uffff'), maxLength: 4 });
-  fc.assert(
+  await fc.assert(
     fc.property(text, text, (value, literal) => {
       const utf8 = new TextEncoder().encode(`x${value}x`);
       const found = orderText(

@@ -1,5 +1,5 @@
 /** Path texts: what each names, what is refused and where, and that there is one text per path. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { PATH_BYTES_MAX, PATH_SEGMENTS_MAX } from '../../../src/core/limits/limits.js';
 import { parsePath, pathText } from '../../../src/engine/filter/paths.js';
@@ -73,9 +73,9 @@ describe('a path text', () => {
     expect(problemFrom(() => parsePath(`a[${'9'.repeat(200)}]`)).limit).toBe(4294967295);
   });
 
-  it('is the only text of its path', () => {
+  it('is the only text of its path', async () => {
     const step = fc.oneof(fc.string({ minLength: 1, maxLength: 8, unit: 'grapheme' }), fc.nat({ max: 4294967295 }));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { minLength: 1, maxLength: 8 }), (path) => {
         fc.pre(Buffer.byteLength(pathText(path)) <= PATH_BYTES_MAX);
         expect(parsePath(pathText(path))).toEqual(path);

@@ -1,7 +1,7 @@
 /**
  * Header blocks written, and shown in replies (docs/contract/formats.md §3, docs/contract/scan-protocol.md §1 `records`).
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { decodeHeaderBlock } from '../../../src/engine/segment/header-block.js';
 import { encodeHeaders, HEADER_KIND_CODES, type HeaderInput } from '../../../src/engine/segment/header-encode.js';
@@ -56,12 +56,12 @@ function expected(input: HeaderInput['value']): unknown {
 }
 
 describe('encoded header blocks', () => {
-  it('decode to the entries written, in order, repeats and byte keys included', () => {
+  it('decode to the entries written, in order, repeats and byte keys included', async () => {
     const entry = fc.oneof(
       fc.record({ key: text, value }),
       fc.record({ key: bytes, keyCode: fc.constantFrom(1, 3, 9, 255), value }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(entry, { maxLength: 8 }), (entries: HeaderInput[]) => {
         const block = encodeHeaders(entries);
         expect(decodeHeaderBlock(block, 0, block.length)).toEqual(

@@ -1,7 +1,7 @@
 /**
  * The frame cursor: read buffers, visibility, marks, shrinking files (docs/contract/scan-protocol.md §1, §4).
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { OFFSET_MAX, READ_BUFFER_BYTES } from '../../../src/core/limits/limits.js';
 import { MARK_NULL_PAYLOAD } from '../../../src/core/record/record-marks.js';
@@ -233,14 +233,14 @@ describe('any segment', () => {
     fc.uint8Array({ minLength: 1, maxLength: 900, size: 'max' }),
   );
 
-  it('reads back as written, through any read buffer, and goes on from any mark', () => {
+  it('reads back as written, through any read buffer, and goes on from any mark', async () => {
     const cases = fc.record({
       records: fc.array(fc.record({ gap: fc.integer({ min: 1, max: 1000 }), payload }), { maxLength: 25 }),
       format: fc.constantFrom('iggy' as const, 'iggy_polled' as const, 'ndjson' as const),
       readBufferBytes: fc.integer({ min: 64, max: 2000 }),
       resumeAt: fc.nat(25),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(cases, ({ records: drawn, format, readBufferBytes, resumeAt }) => {
         let offset = -1;
         const records = drawn.map(({ gap, payload: bytes }) => {

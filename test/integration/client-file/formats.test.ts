@@ -1,7 +1,7 @@
 /** Our parsers against those of Java and Kafka, on random input. */
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { parseClientFile } from '../../../src/config/client-file/formats.js';
 import { parseJaas } from '../../../src/config/client-file/jaas.js';
@@ -30,7 +30,7 @@ async function compare(kind: string, inputs: readonly string[], parse: (input: s
 
 it('reads and refuses the same files as java.util.Properties', async () => {
   const pieces = [...'\\\\\n\n\r \t\f\v=:#!abnt0"ä\u0085\u2028', '\r\n', '\\\n', '\\\r\n', '\\u00e4', '\\u003D', 'u00'];
-  const inputs = fc.sample(textOf(pieces, 24), 20_000);
+  const inputs = await fc.sample(textOf(pieces, 24), { numRuns: 20_000 });
   const results = await compare('properties', inputs, (input) =>
     parseClientFile(Buffer.from(input), 'client.properties'),
   );
@@ -55,7 +55,11 @@ it('gets the same options from every JAAS line that Kafka takes', async () => {
   const lines = fc
     .array(option, { minLength: 1, maxLength: 2 })
     .map((all) => `a.Module Required ${all.flat().join('')};`);
-  const results = await compare('jaas', fc.sample(lines, 10_000), (input) => parseJaas(input).options);
+  const results = await compare(
+    'jaas',
+    await fc.sample(lines, { numRuns: 10_000 }),
+    (input) => parseJaas(input).options,
+  );
   const taken = results.filter(({ theirs }) => theirs !== null);
   expect(taken.length).toBeGreaterThan(3000);
   for (const { input, ours, theirs } of taken) expect({ input, read: ours }).toEqual({ input, read: theirs });

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, afterEach, beforeAll, expect, it, vi } from 'vitest';
 import { readClientFile } from '../../../src/config/client-file/client-file.js';
 import { Cluster } from '../../../src/connectors/kafka/client/cluster.js';
@@ -160,7 +160,7 @@ async function outcomes(client: Client, lines: readonly string[]): Promise<strin
 it.each(['java', 'kcat'] as const)('connects and distrusts as %s does', FUZZ_SUITE, async (client) => {
   const { trust, logins, extras } = PARTS[client];
   const rest = fc.tuple(fc.constantFrom('root', 'issuing'), fc.constantFrom(...logins), fc.shuffledSubarray(extras));
-  const rounds = fc.sample(rest, { seed: fuzzSeed(1), numRuns: trust.length * fuzzScale(8, 60) });
+  const rounds = await fc.sample(rest, { seed: fuzzSeed(1), numRuns: trust.length * fuzzScale(8, 60) });
   const seen = new Set<string>();
   for (const [round, [systemCa, login, more]] of rounds.entries()) {
     vi.stubEnv('SSL_CERT_FILE', at(`${systemCa}.crt`));

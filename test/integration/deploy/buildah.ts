@@ -1,12 +1,11 @@
 /**
  * Builds and runs config/deploy/Dockerfile with Buildah, which needs no daemon. No image is pulled. The base image is
- * made of the maintained Node, and of this machine's npm and the few commands that the Dockerfile and the chart use.
+ * made of this machine's Node and npm, and of the few commands that the Dockerfile and the chart use.
  */
 import { cpSync, existsSync, mkdirSync, realpathSync, symlinkSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { onTestFinished } from 'vitest';
 import { ROOT } from '../../docs/pages.js';
-import { findNode, MAINTAINED_NODE } from '../../setup/nodes.js';
 import { findOnPath } from '../../support/installed.js';
 import { type Command, Host, run, type Variables } from './host.js';
 
@@ -70,7 +69,7 @@ export class Container {
     const copy = (from: string, to: string): void =>
       cpSync(realpathSync(from), host.path(`base/${to}`), { recursive: true });
     const programs = BASE_COMMANDS.map((name) => [findOnPath(name)!, `/usr/bin/${name}`] as const);
-    for (const [from, to] of [...programs, [findNode(MAINTAINED_NODE), '/usr/local/bin/node'] as const]) {
+    for (const [from, to] of [...programs, [process.execPath, '/usr/local/bin/node'] as const]) {
       copy(from, to);
       for (const [library] of (await run(['ldd', from])).matchAll(/\/\S+/g)) {
         copy(library, library);

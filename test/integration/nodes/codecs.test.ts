@@ -1,18 +1,17 @@
-/** On the newest Nodes, gzip and zstd run on reused handles, and agree with their fallbacks. */
+/** gzip and zstd run on reused handles, and agree with their fallbacks. */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { describe, expect, it } from 'vitest';
-import { findNode, NEWEST_NODES } from '../../setup/nodes.js';
 import { fuzzSeed } from '../../support/fuzz-mode.js';
 
 const TRIAL = new URL('../../../dist/test/support/kafka/codec-trial.js', import.meta.url);
 const ROUNDS = 1000;
 
-describe.each(NEWEST_NODES)('on Node %s', (major) => {
+describe("with Node's own codecs", () => {
   it.each(['gzip', 'zstd'])('%s agrees with its fallback on sound and damaged batches', async (codec) => {
     const script = `import { runCodecTrial } from '${TRIAL}';
       console.log(JSON.stringify(runCodecTrial('${codec}', ${fuzzSeed(1)}, ${ROUNDS})));`;
-    const { stdout, stderr } = await promisify(execFile)(findNode(major), ['--input-type=module', '--eval', script]);
+    const { stdout, stderr } = await promisify(execFile)(process.execPath, ['--input-type=module', '--eval', script]);
     const counts = JSON.parse(stdout);
     expect(Object.keys(counts).toSorted()).toEqual(['compressed', 'direct', 'fallback', 'unpacked_size']);
     expect(counts.direct).toBeGreaterThan(ROUNDS / 2);

@@ -1,11 +1,10 @@
-/** Searches and views work against a real broker on the newest release of each Node that users are moving to. */
+/** Searches and views work against a real broker, with each codec, and on Node's fast paths for gzip and zstd. */
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { startService } from '../../support/service-process.js';
 import { cel, Winnow } from '../../../src/client/client.js';
-import { findNode, NEWEST_NODES } from '../../setup/nodes.js';
 import { makeIdentity } from '../../support/certificates.js';
 import { MAIN, winnow } from '../../support/command.js';
 import { KafkaClient } from '../../support/kafka/kafka-broker-client.js';
@@ -20,7 +19,6 @@ const FILTER = 'n % 10 == 0 && text.matches("^x+$")';
 const MATCHES = Array.from({ length: RECORDS / 10 }, (_, index) => index * 10);
 
 const broker = sharedBroker();
-const ownNode = process.execPath;
 
 /** Each codec has a hundred records. Those without one fill a reply that takes several reads of the socket. */
 beforeAll(async () => {
@@ -50,11 +48,7 @@ async function kcat(address: string, topic: string, options: readonly string[]):
   return valuesOf((await promisify(execFile)('kcat', words, { maxBuffer: 2 ** 23, timeout: 100_000 })).stdout);
 }
 
-describe.each(NEWEST_NODES)('on Node %s', (major) => {
-  // Tests start commands and services with this program.
-  beforeAll(() => void (process.execPath = findNode(major)));
-  afterAll(() => void (process.execPath = ownNode));
-
+describe('on a real broker', () => {
   it('grep finds the matches of a topic', async () => {
     const { code, out, error } = await winnow(['grep', FILTER, `kafka://${broker.address}/${TOPIC}`]);
     expect(code, error).toBe(0);
@@ -83,9 +77,8 @@ describe.each(NEWEST_NODES)('on Node %s', (major) => {
     const metrics = await (await get('/metrics')).text();
     for (const codec of ['gzip', 'zstd'])
       expect(metrics).toContain(`winnow_decompression_info{codec="${codec}",path="direct"} 1`);
-    expect(metrics).toContain(`nodejs_version_info{version="v${major}.`);
 
-    const view = `${TOPIC}-${major}-${fetchOnce}`;
+    const view = `${TOPIC}-${fetchOnce}`;
     const client = new Winnow({ address: service.address });
     const filter = cel`n % 10 == 0`;
     await client.view(view).create(TOPIC, filter);

@@ -1,9 +1,8 @@
-/** Streams of different Nodes cut their bytes differently. A search pauses after a small part, so parts must be large. */
+/** A new Node may cut a stream's bytes differently. A search pauses after a small part, so parts must be large. */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { expect, it } from 'vitest';
 import { CHUNK_BYTES } from '../../../src/cli/input/limits.js';
-import { findNode, NEWEST_NODES } from '../../setup/nodes.js';
 
 const GATHER = new URL('../../../dist/src/cli/input/gather.js', import.meta.url);
 const PIPE_BYTES = 65_536;
@@ -22,9 +21,8 @@ const SCRIPT = `import { setImmediate } from 'node:timers/promises';
   const isWhole = Buffer.concat(parts).equals(Buffer.concat(pieces));
   console.log(JSON.stringify({ isWhole, sizes: parts.map(({ length }) => length) }));`;
 
-it.each(['this', ...NEWEST_NODES])('Node (%s) joins the pieces of a pipe into large, bounded parts', async (major) => {
-  const node = major === 'this' ? process.execPath : findNode(major);
-  const { stdout } = await promisify(execFile)(node, ['--input-type=module', '--eval', SCRIPT]);
+it('joins the pieces of a pipe into large, bounded parts', async () => {
+  const { stdout } = await promisify(execFile)(process.execPath, ['--input-type=module', '--eval', SCRIPT]);
   const { isWhole, sizes } = JSON.parse(stdout);
   expect(isWhole).toBe(true);
   expect(Math.min(...sizes.slice(1, -1))).toBeGreaterThanOrEqual(CHUNK_BYTES / 2);

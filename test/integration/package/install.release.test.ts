@@ -11,8 +11,7 @@ const INSTALL_MS_MAX = 600_000;
 async function install(project: Project, parts: readonly string[], variables?: NodeJS.ProcessEnv): Promise<void> {
   const command = ['install', '--no-audit', '--no-fund', '--prefer-offline', ...parts];
   const { error } = await succeeds(project.run('npm', command, variables));
-  // The SQLite driver and one of Fastify's dependencies ask for Node 22, although they run on Node 20.
-  if (parseInt(process.versions.node) >= 22) expect(error).not.toContain('EBADENGINE');
+  expect(error).not.toContain('EBADENGINE');
   const tested = new Set(versionsIn(ROOT));
   expect(versionsIn(project.folder).filter((one) => !tested.has(one))).toEqual([`winnow@${MANIFEST.version}`]);
 }

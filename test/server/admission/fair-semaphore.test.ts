@@ -1,5 +1,5 @@
 /** The semaphore of admission: caps, fairness, deadlines, and that everything is released exactly once. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createAdmission } from '../../../src/server/admission/admission.js';
 import { FairSemaphore } from '../../../src/server/admission/fair-semaphore.js';
@@ -299,8 +299,8 @@ describe('under any sequence of requests, releases and expiries', () => {
     { maxLength: 80 },
   );
 
-  it('no cap is passed, nobody is settled twice, and in the end nothing is held', () => {
-    fc.assert(
+  it('no cap is passed, nobody is settled twice, and in the end nothing is held', async () => {
+    await fc.assert(
       fc.property(steps, fc.constantFrom(0, 3), (sequence, reserve) => {
         const caps = { units: 7, reserve, holdersPerShard: 3, queuePerShard: 2, queue: 5 };
         const semaphore = new FairSemaphore(caps);

@@ -3,7 +3,7 @@
  * `coverage.test.ts` compares `PROPERTIES` with the schema of the request and with the flags of the commands.
  */
 import { savedOptionsOf } from '../../../src/core/options/saved-filter.js';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { ViewStatus } from '../../../src/api/views.js';
 import type { LogRecord, Row } from './records.js';
 

@@ -4,7 +4,7 @@
  *
  * The watch needs far more records than a random life has, so only scripts run these operations. They use one partition of the mock.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { changeByCommand, changeByFile } from './defining.js';
 import { type Definition, formOf } from './definition.js';
 import type { Life } from './life.js';

@@ -8,7 +8,7 @@
  *
  * A life goes on after an objection, so a run reports each kind that it has met, with the first seed that showed it.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { fuzzSeed } from '../../support/fuzz-mode.js';
 import type { Cluster } from './cluster.js';
@@ -151,7 +151,7 @@ async function lifeOf(site: Site, seed: number, sought?: string): Promise<Life |
   if (site.fetchesOnce !== fetchesOnce) Object.assign(site, { fetchesOnce, catalog: '' });
   let shown: Life | undefined;
   // The steps shrink first, because each further try is then shorter.
-  const property = fc.asyncProperty(stepsOf(), BIRTHS, async (steps, birth) => {
+  const property = fc.property(stepsOf(), BIRTHS, async (steps, birth) => {
     // fast-check's own limit would leave a life running beside the next.
     if (shown !== undefined && performance.now() > endsAtMs) return true;
     const life = await live(site, birth, steps, sought);
@@ -160,7 +160,8 @@ async function lifeOf(site: Site, seed: number, sought?: string): Promise<Life |
     return !hasFailed;
   });
   const endsAtMs = performance.now() + SHRINK_MS;
-  await fc.check(property, { seed, numRuns: 1, unbiased: true });
+  // A failure is expected here, and `shown` is then the shortest life that fails.
+  await fc.assert(property, { seed, numRuns: 1, plugins: [fc.unbiased()] }).catch(() => {});
   return shown;
 }
 

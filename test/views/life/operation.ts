@@ -1,5 +1,5 @@
 /** An operation of a life, as a command of fast-check. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Life } from './life.js';
 
 export interface Operation<Given = never> {

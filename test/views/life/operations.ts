@@ -1,5 +1,5 @@
 /** All operations of a life. Those of producers, consumers and the broker are here. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Habit } from './cluster.js';
 import { canConsume, consume, start } from './consume.js';
 import { DRIFT_OPERATIONS } from './drift.js';

@@ -1,6 +1,6 @@
 /** The operations that move a group: Winnow's commands, each after its dry run, and Kafka's own tools. */
 import { isDeepStrictEqual } from 'node:util';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { OffsetCopy } from '../../../src/api/offset-copy.js';
 import type { Rewind, RewoundGroup } from '../../../src/api/view-rewind.js';
 import { commitAsTool, storedOffsets } from './cluster.js';

@@ -1,6 +1,6 @@
 /** The operations that change a view, or the catalog that it is in. */
 import { writeFileSync } from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { changeByCommand, changeByFile, changeByProgram, changeByRequest, create, DELIVERY } from './defining.js';
 import {
   baredFields,

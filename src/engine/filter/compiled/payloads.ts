@@ -7,7 +7,6 @@
  * `SlotSource`. Only another schema, or rules and limits that a walker has to check itself, can cost another walk.
  * `auto` shares the walk and the slots of `json`, and copies the values of Avro and Protobuf into them.
  */
-import { groupBy } from '../../../core/group-by.js';
 import type { PackedParts, SchemaFinder, ValueRead } from '../../codec/schema-source.js';
 import { isHeaderCodec, needsSchema, type PlainCodec } from '../../../core/codecs.js';
 import { compressionOf } from '../../../core/record/compression.js';
@@ -105,7 +104,7 @@ export function payloadSources<Schema extends FamilySchema>(
   const payloads = new Map<string, Payload>();
   const headers = slotsOfHeaders(PAYLOAD_SCHEMA_HEADERS, setting.keySlots);
   const hasAuto = filters.some(({ codec }) => codec === 'auto');
-  for (const readers of groupBy(filters, walkersKey).values()) {
+  for (const readers of Map.groupBy(filters, walkersKey).values()) {
     const codec = plainCodecOf(readers[0]!);
     if (codec === 'headers_only') continue;
     const paths = wantedPaths(readers);
@@ -114,7 +113,7 @@ export function payloadSources<Schema extends FamilySchema>(
       plainCodecOf(filter) === codec || (filter.codec === 'auto' && isHeaderCodec(codec));
     const isAlone = readers.length === filters.filter(mayUseCodec).length;
     const plain = needsSchema(codec) ? null : plainReadings(codec, readers, paths, isAlone, setting);
-    const readerGroups = groupBy(readers, (reader) => {
+    const readerGroups = Map.groupBy(readers, (reader) => {
       const { maxPayloadBytes, maxDepth, isTyped, celRules, entryLists } = limitsFor(reader, deps.limits);
       return JSON.stringify([maxPayloadBytes, maxDepth, isTyped, celRules, entryLists, reader.readerSchema]);
     });

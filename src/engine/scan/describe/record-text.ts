@@ -3,7 +3,7 @@
  *
  * Invariant: decoded payloads and keys are put in as the JSON text that they are, so no number loses a digit.
  *
- * PERF: in Node 20, `{ ...members, more }` takes microseconds. So members are added to one object instead.
+ * PERF: members are added to one object, because `{ ...members, more }` would copy them for each record.
  */
 import type { WrittenMembers } from '../../../core/json/object-text.js';
 import { isUtf8 } from 'node:buffer';

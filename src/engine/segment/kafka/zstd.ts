@@ -1,11 +1,12 @@
 /**
- * Unpacks and packs zstd. Node's native library (22.15 and later) does the ordinary cases on a reused context
+ * Unpacks and packs zstd. Node's native library does the ordinary cases on a reused context
  * (`zlib-handle.ts`). All other cases fall back to WebAssembly.
  *
  * The native library's fast Huffman decoder doesn't check where its input ends. So it turns some flipped bits into wrong
  * bytes, where the WebAssembly build reports damage. It therefore gets only bytes that have passed a checksum.
  */
 import type { Transform } from 'node:stream';
+import type * as Zlib from 'node:zlib';
 import { lazyModule } from '../../../core/lazy-module.js';
 import type { FrameFault } from '../frame.js';
 import { KEPT_BYTES_MAX, type UnpackedBytes } from '../unpacked-bytes.js';
@@ -13,23 +14,16 @@ import { DECLINED, ZlibHandle } from './zlib-handle.js';
 import { ordinaryFrameBound } from './zstd-frame.js';
 import { dropOversizedWasm, packZstdInWasm, unpackZstdInWasm } from './zstd-wasm.js';
 
-/** The parts of `node:zlib` that Node 20 lacks. */
-interface NodeZstd {
-  readonly constants: { readonly ZSTD_e_end: number; readonly ZSTD_c_compressionLevel: number };
-  createZstdDecompress(): Transform;
-  createZstdCompress(options: { params: Record<number, number> }): Transform;
-}
-
 /** The word "sample", packed with a checksum. */
 const SAMPLE = '28b52ffd240631000073616d706c6547db4211';
 
-const nodeZlib = lazyModule<NodeZstd>('node:zlib');
+const nodeZlib = lazyModule<typeof Zlib>('node:zlib');
 
 const unpacker = createHandle((zlib) => zlib.createZstdDecompress());
 /** By level. */
 const packers: ZlibHandle[] = [];
 
-/** True if Node has zstd, and the handle for unpacking has passed its self-test. */
+/** True if the handle for unpacking has passed its self-test. */
 export function isZstdDirect(): boolean {
   return unpacker.isUsable;
 }
@@ -65,10 +59,9 @@ export function packZstd(bytes: Uint8Array, level: number): Uint8Array | undefin
   return packed !== undefined && packed.length <= bytes.length ? packed : undefined;
 }
 
-function createHandle(open: (zlib: NodeZstd) => Transform): ZlibHandle {
+function createHandle(open: (zlib: typeof Zlib) => Transform): ZlibHandle {
   return new ZlibHandle(() => {
     const zlib = nodeZlib();
-    if (zlib.createZstdDecompress === undefined) return undefined;
     // A context is ready for the next frame as soon as one has ended.
     return {
       open: () => open(zlib),

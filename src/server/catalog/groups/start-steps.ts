@@ -1,5 +1,4 @@
 /** What each kind of request does to the notes of Kafka groups (`start-note.ts`). Each function returns one step. */
-import { groupBy } from '../../../core/group-by.js';
 import {
   CLOSED_NOTES_MAX,
   COMMIT_TAKEN_MS,
@@ -262,5 +261,5 @@ function wantedOf(
   { client }: NotedClient,
   partitions: readonly { readonly topic: string }[],
 ): NoteStep<void>['wanted'] {
-  return Array.from(groupBy(partitions, ({ topic }) => topic).keys(), (topic) => ({ client, topic }));
+  return Array.from(Map.groupBy(partitions, ({ topic }) => topic).keys(), (topic) => ({ client, topic }));
 }

@@ -9,7 +9,6 @@ import type { CommitOutcome } from '../../../server/catalog/groups/start-rules.j
 import { noteOutcomes, takeDueCommits } from '../../../server/catalog/groups/start-steps.js';
 import { PROCESS_CLOCK } from '../../../core/clock.js';
 import { Refusal } from '../../../core/error-codes.js';
-import { groupBy } from '../../../core/group-by.js';
 import { COMMIT_DUE_MS, COMMIT_SENT_MS_MAX, POLL_BUSY_MS, POLL_IDLE_MS } from '../../../core/limits/start-limits.js';
 import type { SendRequest } from '../../../connectors/kafka/client/requests.js';
 import type { TopicAdmin } from '../../topics/topic-admin.js';
@@ -114,7 +113,7 @@ export class DueCommits {
       this.#waits.delete(wait);
       wait.end();
     }
-    for (const notes of groupBy(found.taken, (note) => `${ownerOf(note)} ${note.connection}`).values())
+    for (const notes of Map.groupBy(found.taken, (note) => `${ownerOf(note)} ${note.connection}`).values())
       this.#commit(notes, sendByMs).catch(this.#keeper.options.onFault);
   }
 

@@ -6,7 +6,6 @@
  */
 import type { StartNote } from '../../../server/catalog/groups/start-note.js';
 import type { CommitOutcome } from '../../../server/catalog/groups/start-rules.js';
-import { groupBy } from '../../../core/group-by.js';
 import { type SendRequest, withVersions } from '../../../connectors/kafka/client/requests.js';
 import { type Commit, commitOf, metadataOf } from '../../../connectors/kafka/floor.js';
 import { OFFSET_COMMIT } from '../../../connectors/kafka/protocol/commit-messages.js';
@@ -107,6 +106,6 @@ function byTopic<Partition extends NamedPartition, Written>(
   partitions: readonly Partition[],
   write: (partition: Partition) => Written,
 ): { name: string; partitions: Written[] }[] {
-  const topics = groupBy(partitions, ({ topic }) => topic);
+  const topics = Map.groupBy(partitions, ({ topic }) => topic);
   return Array.from(topics, ([name, all]) => ({ name, partitions: all.map(write) }));
 }

@@ -8,7 +8,6 @@
  *
  * A `place` is a field's path. A `FieldObservation` is what one record shows of the field.
  */
-import { groupBy } from '../../../core/group-by.js';
 import { plainOf, unwrapped } from '../../../engine/codec/value.js';
 import { shown } from '../../../engine/filter/dialect/filter-reader.js';
 import type { RecordPart } from '../../../engine/rewrite/field-rule.js';
@@ -188,7 +187,7 @@ export function decideVerdict(
  */
 function findStrays(sights: readonly FieldObservation[]): Set<FieldObservation> {
   const lacking = sights.filter(({ fault }) => fault);
-  const byFault = groupBy(lacking, ({ fault }) => fault);
+  const byFault = Map.groupBy(lacking, ({ fault }) => fault);
   const strays = new Set(lacking.filter(({ fault }) => byFault.get(fault)!.length < LACKING_MIN));
   const newest = lacking.findLast((sight) => !strays.has(sight));
   if (newest === undefined || newest.fault === 'unreadable') return strays;

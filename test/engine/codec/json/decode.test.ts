@@ -2,7 +2,7 @@
  * The oracle's JSON decoder: agreement with `JSON.parse` on valid text, every rule of the contract where that is
  * laxer.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { decodeJson } from '../../../../src/engine/codec/json/decode.js';
 import type { Decoded, Value } from '../../../../src/engine/codec/value.js';
@@ -148,8 +148,8 @@ test('bytes that are not UTF-8 are malformed wherever they stand', () => {
   }
 });
 
-test('whatever JSON can say is read as JSON.parse reads it, in any spacing', () => {
-  fc.assert(
+test('whatever JSON can say is read as JSON.parse reads it, in any spacing', async () => {
+  await fc.assert(
     fc.property(fc.json({ maxDepth: 6 }), fc.nat(4), (text, indent) => {
       const spaced = JSON.stringify(JSON.parse(text), null, indent);
       const decoded = decode(spaced);

@@ -1,5 +1,5 @@
 /** Hints are true, are valid CEL, and select something if they are followed. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { HeaderValue } from '../../../../src/core/record/header-value.js';
 import type { Path } from '../../../../src/core/record/path.js';
@@ -327,7 +327,7 @@ describe('for random records and a mistyped field', FUZZ_SUITE, () => {
     (path) => fieldText(path.with(path.length - 1, `${path.at(-1)}s`)),
   ];
 
-  it('every hint is valid, differs from what was typed, and names a field that selects a record', () => {
+  it('every hint is valid, differs from what was typed, and names a field that selects a record', async () => {
     let followed = 0;
     const property = fc.property(
       fc.array(fields, { minLength: 1, maxLength: 4 }),
@@ -350,7 +350,7 @@ describe('for random records and a mistyped field', FUZZ_SUITE, () => {
         }
       },
     );
-    fc.assert(property, { numRuns: fuzzScale(1000) });
+    await fc.assert(property, { numRuns: fuzzScale(1000) });
     expect(followed).toBeGreaterThan(fuzzScale(1000) / 10);
   });
 });

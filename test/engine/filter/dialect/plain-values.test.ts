@@ -13,7 +13,6 @@ const OF_LASERDATA = JSON.parse(
   readFileSync(new URL('../../../fixtures/laser-sdk/filters.json', import.meta.url), 'utf8'),
 );
 const { pred } = laser;
-/** Node 20 has none. */
 const rawJSON = Reflect.get(JSON, 'rawJSON');
 const OFFLINE = new Winnow({ address: 'http://127.0.0.1', fetch: () => expect.unreachable() });
 
@@ -73,7 +72,7 @@ it('iii takes a bigint unless the language would round it', () => {
 
 it.each([
   [-7n, '-7'],
-  ...(rawJSON ? [[rawJSON('9007199254740993'), '9007199254740993']] : []),
+  [rawJSON('9007199254740993'), '9007199254740993'],
   [new Date(0), '"1970-01-01T00:00:00.000Z"'],
   [Buffer.from('a'), '"YQ=="'],
   [[{ a: { b: 1n } }], '[{"a":{"b":1}}]'],

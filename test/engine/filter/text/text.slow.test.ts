@@ -1,5 +1,5 @@
 /** Text matchers against obvious string code: literals, globs, case, bounds. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { REGEX_SUBJECT_BYTES_FLOOR } from '../../../../src/core/limits/limits.js';
 import type { TextKind } from '../../../../src/engine/filter/ir.js';
@@ -58,8 +58,8 @@ const unit = fc.constantFrom(
 );
 const text = fc.string({ unit, maxLength: 12 });
 
-test.each(LITERAL_KINDS)('%s is what strings say, with and without case', (kind) => {
-  fc.assert(
+test.each(LITERAL_KINDS)('%s is what strings say, with and without case', async (kind) => {
+  await fc.assert(
     fc.property(text, text, fc.nat(12), fc.nat(12), (subject, other, from, length) => {
       for (const pattern of [
         other,
@@ -76,9 +76,9 @@ test.each(LITERAL_KINDS)('%s is what strings say, with and without case', (kind)
   );
 });
 
-test('a search for a literal that nearly repeats finds every place', () => {
+test('a search for a literal that nearly repeats finds every place', async () => {
   const few = fc.string({ unit: fc.constantFrom('a', 'b'), maxLength: 24 });
-  fc.assert(
+  await fc.assert(
     fc.property(few, fc.string({ unit: fc.constantFrom('a', 'b'), maxLength: 7 }), (subject, pattern) => {
       expect(matches('contains', pattern, subject)).toBe(subject.includes(pattern));
     }),
@@ -114,7 +114,7 @@ function obviousGlob(pattern: readonly string[], subject: readonly string[], cas
   return obviousGlob(after, subject.slice(characters.length), caseInsensitive);
 }
 
-test('a glob matches what the obvious recursion matches', () => {
+test('a glob matches what the obvious recursion matches', async () => {
   const globUnit = fc.constantFrom(
     '*',
     '*',
@@ -135,7 +135,7 @@ test('a glob matches what the obvious recursion matches', () => {
   );
   const glob = fc.string({ unit: globUnit, maxLength: 8 });
   const subjectUnit = fc.constantFrom('a', 'a', 'b', 'A', '*', '?', '\\', 'é', 'É', 'İ', 'Σ', '🚢', '\n');
-  fc.assert(
+  await fc.assert(
     fc.property(
       glob,
       fc.string({ unit: subjectUnit, maxLength: 9 }),

@@ -1,7 +1,7 @@
 /** The filter that is offered for pasted jq or SQL selects the same records as jq itself, or SQLite. */
 import { execFileSync } from 'node:child_process';
 import { DatabaseSync } from '@photostructure/sqlite';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, describe, expect, it } from 'vitest';
 import { SELECTED, verdictOf } from '../../../../../src/core/record/verdict.js';
 import { compileCel } from '../../../../../src/engine/filter/dialect/cel/compile.js';
@@ -28,7 +28,7 @@ const VALUES: unknown[] = [undefined, null, true, false, ...NUMBERS, ...STRINGS,
 const anyValue = fc.constantFrom(...VALUES);
 const RECORDS = [
   ...VALUES.flatMap((a) => [undefined, 2].map((b) => ({ a, b }))),
-  ...fc.sample(fc.record({ a: anyValue, b: anyValue }), { seed, numRuns: 100 }),
+  ...(await fc.sample(fc.record({ a: anyValue, b: anyValue }), { seed, numRuns: 100 })),
 ].map((record) => JSON.stringify(record));
 
 const compile = (text: string) => compileCel(text, { strict: true, regex });
@@ -77,7 +77,11 @@ function withType(type: string, records: readonly string[]): string[] {
 const oneOf = fc.constantFrom<string[]>;
 const spaced = (...parts: fc.Arbitrary<string>[]) => fc.tuple(...parts).map((words) => words.join(' '));
 
-function randomConditions(test: fc.Arbitrary<string>, not: (inner: string) => string, count: number): string[] {
+async function randomConditions(
+  test: fc.Arbitrary<string>,
+  not: (inner: string) => string,
+  count: number,
+): Promise<string[]> {
   const joint = oneOf('and', 'or');
   const nest = (inner: fc.Arbitrary<string>) =>
     fc.oneof(
@@ -90,7 +94,7 @@ function randomConditions(test: fc.Arbitrary<string>, not: (inner: string) => st
         inner.map((one) => `(${one})`),
       ),
     );
-  return fc.sample(nest(nest(test)), { seed, numRuns: count });
+  return await fc.sample(nest(nest(test)), { seed, numRuns: count });
 }
 
 describe('the offer for jq', FUZZ_SUITE, () => {
@@ -138,7 +142,7 @@ describe('the offer for jq', FUZZ_SUITE, () => {
     }
   });
 
-  it('selects what jq selects, for random conditions', () => {
+  it('selects what jq selects, for random conditions', async () => {
     const path = oneOf('.a', '.b', '.a', '.b', '.a.c', '.a[0]', '.b.c.d');
     const relation = oneOf('==', '!=', '<', '<=', '>', '>=');
     const ordered = oneOf('0', '1', '-2', '1.5', '""', '"x"', '"é"');
@@ -152,7 +156,7 @@ describe('the offer for jq', FUZZ_SUITE, () => {
       spaced(oneOf('('), path, oneOf('| length)'), relation, oneOf('0', '1', '2')),
       spaced(oneOf('('), path, oneOf('//'), literal, oneOf(')'), relation, ordered),
     );
-    const random = randomConditions(test, (inner) => `(${inner} | not)`, fuzzScale(4000));
+    const random = await randomConditions(test, (inner) => `(${inner} | not)`, fuzzScale(4000));
     const offered = random.filter((one) => exactOffer(`select(${one})`) !== undefined);
     expect(offered.length).toBeGreaterThan(0.8 * random.length);
     for (let from = 0; from < offered.length; from += 50) {
@@ -214,7 +218,7 @@ describe('the offer for SQL', FUZZ_SUITE, () => {
     expect(selectedByCel(exactOffer(typed)!)).toEqual(selectedBySqlite(typed));
   });
 
-  it('selects what SQLite selects, for random conditions', () => {
+  it('selects what SQLite selects, for random conditions', async () => {
     const column = oneOf('a', 'b', 'a.c');
     const ordered = oneOf('0', '1', '2', '-2', '1.5', "''", "'x'", "'10'", "'it''s'", "'é'", "'Z'", 'NULL');
     const value = fc.oneof(ordered, ordered, oneOf('TRUE', 'false'));
@@ -227,7 +231,7 @@ describe('the offer for SQL', FUZZ_SUITE, () => {
       spaced(column, not, oneOf('BETWEEN'), ordered, oneOf('AND'), ordered),
       spaced(column, not, oneOf('LIKE'), oneOf("'x'", "'X%'", "'%y'", "'%x%'", "'_x_'", "'a%b'", "''", "'%c%'")),
     );
-    const random = randomConditions(test, (inner) => `NOT (${inner})`, fuzzScale(4000));
+    const random = await randomConditions(test, (inner) => `NOT (${inner})`, fuzzScale(4000));
     for (const condition of random) {
       const typed = `WHERE ${condition}`;
       const selected = adviceFor(typed).includes('selects nothing') ? [] : selectedByCel(exactOffer(typed)!);
