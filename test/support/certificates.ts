@@ -29,6 +29,9 @@ export function makeIdentity(
   return { cert, key, both };
 }
 
+/** Python refuses an authority without this extension, which RFC 5280 requires and `openssl req -x509` leaves out. */
+export const CA_KEY_USAGE = 'keyUsage=critical,digitalSignature,keyCertSign,cRLSign';
+
 /** `subject` is in openssl's form, such as `/O=Example/CN=billing`. Without an issuer, the result is an authority. */
 export function issueIdentity(
   folder: string,

@@ -5,14 +5,16 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { SecureContextOptions } from 'node:tls';
 import { afterAll } from 'vitest';
-import { type Identity, issueIdentity } from './certificates.js';
+import { CA_KEY_USAGE, type Identity, issueIdentity } from './certificates.js';
 import { type Reply, replyTo } from './http-service.js';
 
 /** One CA, which has issued the two others. Make it at the top of a file. Its folder lasts until that has run. */
 export class HttpTls {
   readonly folder = mkdtempSync(join(tmpdir(), 'winnow-https-'));
-  readonly ca = issueIdentity(this.folder, 'ca', '/CN=ca');
-  readonly server = issueIdentity(this.folder, 'server', '/CN=winnow', this.ca);
+  readonly ca = issueIdentity(this.folder, 'ca', '/CN=ca', undefined, undefined, [CA_KEY_USAGE]);
+  readonly server = issueIdentity(this.folder, 'server', '/CN=winnow', this.ca, undefined, [
+    'basicConstraints=CA:FALSE',
+  ]);
   readonly client = issueIdentity(this.folder, 'client', '/CN=broker', this.ca);
   /** The service's settings, without and with client certificates. */
   readonly oneWay = { WINNOW_HTTP_TLS_CERT: this.server.cert, WINNOW_HTTP_TLS_KEY: this.server.key };

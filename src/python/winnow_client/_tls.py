@@ -15,6 +15,8 @@ NOT_TLS_REASONS = {"WRONG_VERSION_NUMBER", "PACKET_LENGTH_TOO_LONG", "RECORD_LAY
 # OpenSSL's X509_V_ERR_CERT_NOT_YET_VALID and _CERT_HAS_EXPIRED, and its _HOSTNAME_MISMATCH and _IP_ADDRESS_MISMATCH.
 _OUT_OF_DATE_CODES = {9, 10}
 _OTHER_HOST_CODES = {62, 64}
+# The codes that only VERIFY_X509_STRICT causes, from X509_V_ERR_PATHLEN_INVALID_FOR_NON_CA to _EC_KEY_EXPLICIT_PARAMS.
+_STRICT_CODES = range(80, 95)
 
 _OTHER_HOST = "has a certificate for another host. Use a host name that the certificate lists."
 _IDENTIFY = "Pass an ssl_context on which you have called load_cert_chain(CERT_FILE, KEY_FILE)."
@@ -43,6 +45,11 @@ def _certificate_trouble(code: int | None) -> str:
         return _OTHER_HOST
     if code in _OUT_OF_DATE_CODES:
         return "has a certificate that has expired or isn't valid yet. Renew it, or correct this machine's clock."
+    if code in _STRICT_CODES:
+        return (
+            "has a certificate or a CA that breaks a rule of RFC 5280. Reissue that certificate, "
+            "or pass an ssl_context on which you have set verify_flags &= ~ssl.VERIFY_X509_STRICT."
+        )
     return (
         "has a certificate that isn't trusted. Pass ssl_context=ssl.create_default_context(cafile=FILE), "
         "where FILE has its issuer's certificate."

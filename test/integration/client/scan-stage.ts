@@ -38,10 +38,8 @@ function signWithoutExtensions({ folder, ca, client }: HttpTls): string {
 
 /** Returns the variables that tell the tests where all that is. `stopServices` stops the services. */
 export async function stageScans(store: string, tls: HttpTls): Promise<Record<string, string>> {
-  const server = issueIdentity(tls.folder, 'leaf', '/CN=winnow', tls.ca, undefined, ['basicConstraints=CA:FALSE']);
-  const identity = { WINNOW_HTTP_TLS_CERT: server.cert, WINNOW_HTTP_TLS_KEY: server.key };
-  const oneWay = await serviceWith({ ...tls.oneWay, ...identity });
-  const mutual = await serviceWith({ ...tls.mutual, ...identity });
+  const oneWay = await serviceWith(tls.oneWay);
+  const mutual = await serviceWith(tls.mutual);
   return {
     TRANSACTIONS_FILE: writeTransactions(store),
     PORT_ONE_WAY: `https://127.0.0.1:${oneWay.port}`,

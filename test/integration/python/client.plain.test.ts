@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { pythonEnvironment } from '../../setup/python-tools.js';
-import { makeIdentity } from '../../support/certificates.js';
+import { issueIdentity, makeIdentity } from '../../support/certificates.js';
 import { serviceWith, stopServices } from '../../support/http-service.js';
 import { HttpTls } from '../../support/http-tls.js';
 import { KafkaClient } from '../../support/kafka/kafka-broker-client.js';
@@ -37,7 +37,10 @@ const VALUES = Array.from({ length: 150 }, (_, id) => ({
 
 const folder = mkdtempSync(join(tmpdir(), 'winnow-python-'));
 const tls = new HttpTls();
+const laxCa = issueIdentity(folder, 'lax-ca', '/CN=lax');
 const variables = {
+  TLS_LAX_CA: laxCa.cert,
+  TLS_FROM_LAX_CA: issueIdentity(folder, 'from-lax-ca', '/CN=service', laxCa).both,
   TLS_IDENTITY: makeIdentity(folder, 'service').both,
   TLS_EXPIRED: makeIdentity(folder, 'expired', -1).both,
 };

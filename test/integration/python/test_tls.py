@@ -56,6 +56,17 @@ def test_an_expired_certificate_is_not_retried(tls_server):
     assert "Renew it" in failure_of(tls_server.address, ssl.create_default_context(cafile=tls_server.expired))
 
 
+def test_a_ca_without_key_usage_is_refused_with_advice_that_works(tls_server):
+    tls_server.context.load_cert_chain(os.environ["TLS_FROM_LAX_CA"])
+    context = ssl.create_default_context(cafile=os.environ["TLS_LAX_CA"])
+    failure = failure_of(tls_server.address, context)
+    assert "verify_flags &= ~ssl.VERIFY_X509_STRICT" in failure
+    assert "key usage" in failure
+    context.verify_flags &= ~ssl.VERIFY_X509_STRICT
+    with Winnow(tls_server.address, ssl_context=context) as winnow:
+        assert winnow.sources()
+
+
 def test_tls_to_a_plain_port_is_not_retried():
     assert "write http://" in failure_of(ADDRESS.replace("http:", "https:"))
 
