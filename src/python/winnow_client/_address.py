@@ -1,11 +1,11 @@
 """Says where a topic and a group are, in the forms that requests need."""
 
 from dataclasses import dataclass
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from ._wire import Json, path_of
 
-Isolation: TypeAlias = Literal["committed", "uncommitted"]
+type Isolation = Literal["committed", "uncommitted"]
 
 
 @dataclass(frozen=True)

@@ -5,11 +5,11 @@ from collections.abc import Callable
 from contextlib import suppress
 from datetime import timedelta
 from threading import TIMEOUT_MAX, Timer
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from ._errors import WinnowError
 
-CommitMode: TypeAlias = Literal["batch", "polling", "all", "each", "manual", "disabled"] | int | timedelta
+type CommitMode = Literal["batch", "polling", "all", "each", "manual", "disabled"] | int | timedelta
 
 
 class CommitSchedule:

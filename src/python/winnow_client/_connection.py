@@ -9,7 +9,6 @@ import uuid
 from collections.abc import Callable, Generator, Iterator
 from contextlib import contextmanager, suppress
 from ssl import SSLContext
-from typing import TypeAlias, TypeVar
 
 import urllib3
 from urllib3.exceptions import HTTPError, InvalidHeader
@@ -20,10 +19,8 @@ from ._pool import Pool
 from ._tls import lasting_tls_trouble
 from ._wire import Json, decode, encode, without_none
 
-_T = TypeVar("_T")
-
 #: A UUID or a number from 1 to 2**128 - 1, or the text of either.
-OperationId: TypeAlias = uuid.UUID | int | str
+type OperationId = uuid.UUID | int | str
 
 # The waits between six attempts add up to about six seconds.
 _ATTEMPTS_MAX = 6
@@ -100,18 +97,18 @@ class Connection:
             "warnings": outcome.get("warnings", []),
         }
 
-    def frames(self, path: str, body: Json, shard: str | None = None) -> Generator[Json, None, None]:
+    def frames(self, path: str, body: Json, shard: str | None = None) -> Generator[Json]:
         """Yield the complete lines of a streamed reply. The request is repeated only before the reply begins."""
         yield from self._frames_of(self._retried(lambda: self._open_stream(path, body, shard)), path)
 
-    def read_frames(self, path: str, body: Json, shard: str | None, read: Callable[[list[Json]], _T]) -> _T:
+    def read_frames[T](self, path: str, body: Json, shard: str | None, read: Callable[[list[Json]], T]) -> T:
         """Return what `read` makes of a whole streamed reply. A retryable error of `read` repeats the request too."""
         return self._retried(lambda: read(list(self._frames_of(self._open_stream(path, body, shard), path))))
 
     def _open_stream(self, path: str, body: Json, shard: str | None) -> urllib3.BaseHTTPResponse:
         return self._open("POST", path, body, "application/x-ndjson", _SILENCE_SECONDS_MAX, shard)
 
-    def _frames_of(self, response: urllib3.BaseHTTPResponse, path: str) -> Generator[Json, None, None]:
+    def _frames_of(self, response: urllib3.BaseHTTPResponse, path: str) -> Generator[Json]:
         try:
             with self._transport_errors(path):
                 for line in response:
@@ -121,7 +118,7 @@ class Connection:
             response.close()
             response.release_conn()
 
-    def _retried(self, attempt: Callable[[], _T]) -> _T:
+    def _retried[T](self, attempt: Callable[[], T]) -> T:
         for failures in range(1, _ATTEMPTS_MAX):
             try:
                 return attempt()

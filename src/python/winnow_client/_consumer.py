@@ -51,7 +51,7 @@ class Consumer:
         self._is_in_block = False
         self._owner = Owner("consumer")
 
-    def __iter__(self) -> Generator[Record, None, None]:
+    def __iter__(self) -> Generator[Record]:
         """Yield records until the consumer is stopped. A member is in its group only while this loop runs."""
         self._owner.claim()
         if self._is_stopped:

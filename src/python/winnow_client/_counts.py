@@ -6,7 +6,6 @@ Values stay JSON text until the end, because Python takes 1, 1.0 and true for th
 import math
 from collections import Counter, defaultdict
 from dataclasses import dataclass, field
-from typing import Generic, TypeAlias, TypeVar
 
 from ._errors import SearchIncompleteError
 from ._notices import logger
@@ -18,9 +17,8 @@ _ROWS_MAX = 100_000
 # Far more than a list of frequent values shows, so that the ones it does show lose little.
 _FIELD_VALUES_MAX = 2000
 
-_Key = TypeVar("_Key")
 #: The start of a row's interval, and its paths with their JSON texts.
-_Row: TypeAlias = tuple[int | None, tuple[tuple[str, str], ...] | None]
+type _Row = tuple[int | None, tuple[tuple[str, str], ...] | None]
 
 
 @dataclass(frozen=True)
@@ -42,8 +40,8 @@ class Counts:
 
 
 @dataclass
-class _Tally(Generic[_Key]):
-    counts: Counter[_Key] = field(default_factory=Counter)
+class _Tally[Key]:
+    counts: Counter[Key] = field(default_factory=Counter)
     is_approximate: bool = False
 
     def keep_most_frequent(self, length: int) -> None:

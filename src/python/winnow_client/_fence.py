@@ -6,7 +6,7 @@ application has heard of that policy.
 
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from ._address import GroupAddress
 from ._errors import PolicyChangedError, refusal
@@ -34,7 +34,7 @@ class PolicyChange:
         return "released" if (self.before.mode, self.after.mode) == ("filtered", "unfiltered") else "changed"
 
 
-RejoinHandler: TypeAlias = Callable[[PolicyChange], object]
+type RejoinHandler = Callable[[PolicyChange], object]
 
 
 @dataclass

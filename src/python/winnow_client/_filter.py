@@ -9,12 +9,12 @@ from dataclasses import dataclass, field, replace
 from datetime import UTC, date, datetime, time, timedelta
 from decimal import Decimal
 from numbers import Integral
-from typing import LiteralString, Self, SupportsIndex, TypeAlias
+from typing import LiteralString, Self, SupportsIndex
 from uuid import UUID
 
 from ._wire import Json, exact_number, in_utc
 
-Scalar: TypeAlias = bool | SupportsIndex | float | Decimal | str | bytes | UUID | date | timedelta | None
+type Scalar = bool | SupportsIndex | float | Decimal | str | bytes | UUID | date | timedelta | None
 
 _PARAMETER = re.compile(r"\$(\w+)")
 _TOKEN = re.compile(

@@ -13,7 +13,6 @@ from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass
 from threading import Event, Lock, Thread, current_thread
-from typing import TypeAlias
 
 from ._address import GroupAddress
 from ._connection import Connection, back_off_seconds
@@ -21,9 +20,9 @@ from ._errors import WinnowError
 from ._notices import logger
 from ._wire import Json
 
-GiveUpHandler: TypeAlias = Callable[[list[int]], object]
+type GiveUpHandler = Callable[[list[int]], object]
 #: Called after each heartbeat, also a failed one. Returns the most seconds until it must be called again.
-BeatHandler: TypeAlias = Callable[[], float]
+type BeatHandler = Callable[[], float]
 
 # The service's own pace, which the member keeps while heartbeats fail.
 _HEARTBEATS_PER_LEASE = 8

@@ -7,10 +7,10 @@ payload.
 import re
 from contextlib import suppress
 from json import JSONDecodeError
-from typing import Literal, TypeAlias
+from typing import Literal
 from uuid import UUID
 
-PayloadLook: TypeAlias = Literal["empty", "broken_json", "text", "confluent", "glue", "compressed", "bytes"]
+type PayloadLook = Literal["empty", "broken_json", "text", "confluent", "glue", "compressed", "bytes"]
 
 # Of the control characters, text has only white space and the escape that begins a colour.
 _CONTROL = re.compile(rb"[\x00-\x08\x0e-\x1a]")

@@ -4,12 +4,12 @@ from base64 import b64decode
 from collections.abc import Callable
 from dataclasses import dataclass
 from json import JSONDecodeError
-from typing import Any, TypeAlias
+from typing import Any
 
 from ._not_json import not_json_error
 from ._wire import FloatParser, Json, decode, exact_number
 
-HeaderValue: TypeAlias = bool | int | float | str | bytes | None
+type HeaderValue = bool | int | float | str | bytes | None
 
 _TEXT_KEY_KIND = 2
 _HEADER_READERS: dict[str, Callable[[Any], HeaderValue]] = {

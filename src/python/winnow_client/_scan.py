@@ -54,7 +54,7 @@ class _ScanRun:
     _delivered: Counter[str] = field(default_factory=Counter)
     _lowest_offsets: Counter[str] = field(default_factory=Counter)
 
-    def pages(self) -> Generator[ScanPage, None, None]:
+    def pages(self) -> Generator[ScanPage]:
         try:
             yield from self._reply()
         except (ServiceError, TransportError) as error:
@@ -66,7 +66,7 @@ class _ScanRun:
             raise broken from error
         self._conclude()
 
-    def _reply(self) -> Generator[ScanPage, None, None]:
+    def _reply(self) -> Generator[ScanPage]:
         with closing(self.connection.frames("/v1/scan", self.request.body, self.request.shard)) as frames:
             for frame in frames:
                 self._has_begun = True
@@ -168,7 +168,7 @@ class Scan(Iterator[ScanPage]):
         """True once every filter has seen all its records. Only then do pages without a match mean "no match"."""
         return bool(self.ends) and all(end.is_complete for end in self.ends.values())
 
-    def resume(self) -> "Scan":
+    def resume(self) -> Scan:
         """Close this scan, and return one of the same segments in which each filter goes on after its last page."""
         self.close()
         return Scan(self._run.connection, self._run.request.continued(self.positions))

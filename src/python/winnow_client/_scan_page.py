@@ -7,13 +7,13 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from itertools import pairwise
-from typing import Literal, NotRequired, TypeAlias, TypedDict
+from typing import Literal, NotRequired, TypedDict
 
 from ._errors import ReplyError
 from ._record import Record, record_of
 from ._wire import Json
 
-ReplyForm: TypeAlias = Literal["records", "headers", "offsets", "count"]
+type ReplyForm = Literal["records", "headers", "offsets", "count"]
 
 
 class ScanFault(TypedDict):

@@ -4,7 +4,7 @@ import operator
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
-from typing import Self, TypeAlias, TypedDict
+from typing import Self, TypedDict
 
 from ._address import GroupAddress, TopicAddress
 from ._filter import Filter, members_of
@@ -28,7 +28,7 @@ class ScanFilter:
 
 
 #: Filters by their ids. A single one gets the id `filter`.
-ScanFilters: TypeAlias = Filter | ScanFilter | Mapping[str, Filter | ScanFilter]
+type ScanFilters = Filter | ScanFilter | Mapping[str, Filter | ScanFilter]
 
 
 class SparseScanOptions(TypedDict, total=False):

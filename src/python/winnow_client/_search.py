@@ -58,7 +58,7 @@ class SearchRun:
     has_succeeded: bool = False
     _unheard: SearchIncompleteError | None = None
 
-    def records(self) -> Generator[Json, None, None]:
+    def records(self) -> Generator[Json]:
         body = {**self.body, "max_value_bytes": _VALUE_BYTES_MAX, "json_as_text": True}
         while True:
             try:
@@ -97,7 +97,7 @@ class SearchRun:
                     frame[name] = decode(frame.pop(text_name), self.parse_float)
             if (values := frame.pop("values_json", None)) is not None:
                 frame["values"] = {path: decode(text, self.parse_float) for path, text in values.items()}
-        except (ValueError, ArithmeticError, RecursionError):
+        except ValueError, ArithmeticError, RecursionError:
             detail = "The record matches, but has a number too large or a nesting too deep for Python"
             place: Json = {name: frame[name] for name in ("topic", "partition", "offset") if name in frame}
             self._report({"frame": "problem", **place, "reason": "too_large", "detail": detail})

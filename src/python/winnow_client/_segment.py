@@ -4,12 +4,12 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field
 from datetime import datetime
 from os import PathLike, fspath
-from typing import Literal, Self, TypeAlias, TypedDict, Unpack
+from typing import Literal, Self, TypedDict, Unpack
 
 from ._trial import Content, Headers, Payload, bytes_of, tested_record
 from ._wire import Json, instant_of, without_none
 
-SegmentFormat: TypeAlias = Literal["kafka", "iggy", "iggy_batch", "iggy_polled", "ndjson"]
+type SegmentFormat = Literal["kafka", "iggy", "iggy_batch", "iggy_polled", "ndjson"]
 
 
 @dataclass(frozen=True, slots=True)

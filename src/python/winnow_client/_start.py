@@ -2,13 +2,13 @@
 
 from datetime import datetime
 from numbers import Integral
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from ._wire import Json, instant_of
 
 #: After the group's stored offset, at the first or the last record, at an offset, or at a time.
-Start: TypeAlias = Literal["next", "first", "last"] | int | datetime
-WireStart: TypeAlias = str | Json
+type Start = Literal["next", "first", "last"] | int | datetime
+type WireStart = str | Json
 
 
 def wire_start(start: object) -> WireStart:

@@ -2,14 +2,13 @@
 
 import time
 from collections.abc import Callable, Iterable
-from typing import TypeAlias
 from weakref import WeakKeyDictionary
 
 from ._errors import WinnowError
 from ._notices import logger
 from ._partition import Partition
 
-PartitionErrorHandler: TypeAlias = Callable[[WinnowError, int], object]
+type PartitionErrorHandler = Callable[[WinnowError, int], object]
 
 # The longest that an error waits for the other partitions. Busy ones may never reach their end.
 _DEFERRED_SECONDS_MAX = 30

@@ -4,16 +4,16 @@ import json
 import math
 from collections.abc import Iterable, Mapping
 from decimal import Decimal
-from typing import TypeAlias, TypedDict
+from typing import TypedDict
 
 from ._record import HeaderValue
 from ._wire import Json
 
-Content: TypeAlias = str | bytes | bytearray | memoryview
+type Content = str | bytes | bytearray | memoryview
 #: Text and bytes are taken as stored, a dictionary as JSON, and None as a tombstone.
-Payload: TypeAlias = Json | Content | None
+type Payload = Json | Content | None
 #: Pairs may repeat a key.
-Headers: TypeAlias = Mapping[str, HeaderValue] | Iterable[tuple[str | bytes, HeaderValue]]
+type Headers = Mapping[str, HeaderValue] | Iterable[tuple[str | bytes, HeaderValue]]
 
 _RAW_KEY_KIND = 1
 

@@ -7,11 +7,11 @@ from collections.abc import Callable, Iterable, Mapping
 from datetime import UTC, datetime, timedelta
 from decimal import Decimal
 from numbers import Integral
-from typing import Any, TypeAlias
+from typing import Any
 from urllib.parse import quote
 
-Json: TypeAlias = dict[str, Any]
-FloatParser: TypeAlias = Callable[[str], object]
+type Json = dict[str, Any]
+type FloatParser = Callable[[str], object]
 
 _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 

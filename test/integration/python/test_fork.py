@@ -11,7 +11,7 @@ from conftest import in_child
 
 from winnow_client import Winnow, _owner, _pool, cel
 
-# Python 3.12 and later warn of a fork beside threads, which is what these tests are about.
+# Python warns of a fork beside threads, which is what these tests are about.
 pytestmark = pytest.mark.filterwarnings("ignore:.*fork:DeprecationWarning")
 
 

@@ -13,7 +13,7 @@ from winnow_client import Winnow, cel
 def literal_of(value):
     try:
         return cel("$v", v=value).text
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         return "refused"
 
 
