@@ -1,7 +1,7 @@
 /** Drives `FilteringConsumer.java` or a program like it, for the benchmarks and the demo. */
 import { once as event } from 'node:events';
 import { createInterface } from 'node:readline';
-import { hasJdk } from '../../test/support/installed.js';
+import { hasJdk, JAVA_VERSION_MIN } from '../../test/support/installed.js';
 import { spawnJava } from '../../test/support/kafka/java.js';
 import { kafkaJars } from '../../test/support/kafka/kafka-broker.js';
 import type { Side } from './harness.js';
@@ -10,7 +10,7 @@ const SOURCES = new URL(import.meta.url.endsWith('.ts') ? '..' : '../../../bench
 
 /** What this machine lacks, and how to get it; empty where everything is there. */
 export function missingForKafka(): string {
-  if (!hasJdk()) return 'Java is not installed: a JDK of at least version 17 is needed';
+  if (!hasJdk()) return `Java is not installed: a JDK of at least version ${JAVA_VERSION_MIN} is needed`;
   try {
     kafkaJars('4.4.0');
     return '';

@@ -3,7 +3,15 @@ import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { endingWithUs, findPostgres, hasJdk, namesNewGo } from '../support/installed.js';
+import {
+  endingWithUs,
+  findIggyPython,
+  findPostgres,
+  hasJdk,
+  hasMaven,
+  hasPython,
+  namesNewGo,
+} from '../support/installed.js';
 import { installPrograms, type Machine, type Program } from './install-programs.js';
 
 /** Sets up a machine that lacks `missing` until Maven is installed. Returns the commands that were run. */
@@ -47,7 +55,7 @@ describe('the set-up', () => {
       'apt-get update -qq',
       expect.stringMatching(/^env .* postgresql-common$/),
       expect.stringContaining('create_main_cluster = false'),
-      expect.stringMatching(/^env .* postgresql openjdk-17-jdk-headless maven$/),
+      expect.stringMatching(/^env .* postgresql openjdk-25-jdk-headless maven$/),
     ]);
   });
 
@@ -71,7 +79,7 @@ describe('the set-up', () => {
     expect(() => commandsFor(['helm'])).toThrow(/no package of Helm.*helm\.sh.*micromamba.*again:\n {2}Fedora/s);
   });
 
-  it('uses sudo if it is not root, and the default JDK if apt no longer has version 17', () => {
+  it('uses sudo if it is not root, and the default JDK if apt lacks version 25', () => {
     expect(commandsFor(['jdk', 'maven'], { isRoot: false, offersPackage: () => false })).toEqual([
       'sudo apt-get update -qq',
       expect.stringMatching(/^sudo .*recommends default-jdk-headless maven$/),
@@ -94,7 +102,8 @@ describe('the set-up', () => {
   });
 
   it.each([
-    ['go version go1.26.8 linux/amd64', true],
+    ['go version go1.27.5 linux/amd64', true],
+    ['go version go1.26.8 linux/amd64', false],
     ['go version go1.9 linux/amd64', false],
     ['Package: golang-go\nVersion: 2:1.27~1', true],
     ['Package: golang-go\nVersion: 2:1.19~1', false],
@@ -115,12 +124,38 @@ describe('the set-up', () => {
   });
 
   it.each([
-    ['jdk.compiler@17.0.15', true],
-    ['jdk.compiler@11.0.2', false],
-    ['java.base@21', false],
+    ['jdk.compiler@25.0.3', true],
+    ['jdk.compiler@21.0.2', false],
+    ['java.base@25', false],
   ])('accepts a Java with the module %s: %s', (module, isAccepted) => {
     withScripts({ 'bin/java': `echo ${module}` });
     expect(hasJdk()).toBe(isAccepted);
+  });
+
+  it.each([
+    ['3.15', true],
+    ['3.14', false],
+    ['3.9', false],
+  ])('accepts Python %s: %s', (version, isAccepted) => {
+    withScripts({ 'bin/python3': `echo "pip 26.0 from /lib/pip (python ${version})"` });
+    expect(hasPython()).toBe(isAccepted);
+  });
+
+  it.each([
+    ['3.10.3', true],
+    ['4.0.0', true],
+    ['3.9.11', false],
+  ])('accepts Maven %s: %s', (version, isAccepted) => {
+    withScripts({ 'bin/mvn': `echo "Apache Maven ${version}"` });
+    expect(hasMaven()).toBe(isAccepted);
+  });
+
+  it.each([
+    ['exit 0', 'python3.13'],
+    ['exit 127', undefined],
+  ])("takes the Python for Iggy's clients from PATH only if it runs: %s", (script, found) => {
+    withScripts({ 'bin/python3.13': script });
+    expect(findIggyPython()).toBe(found);
   });
 
   it('starts servers directly if there is no setpriv', () => {

@@ -2,7 +2,13 @@
  * Installs the missing programs with apt, as root or through sudo. If that is not possible, it says what to install.
  * The machine is a parameter, so that tests can try every case without installing anything.
  */
-import { GO_MINOR_MIN, IGGY_PYTHON_VERSION, JAVA_VERSION_MIN } from '../support/installed.js';
+import {
+  GO_MINOR_MIN,
+  IGGY_PYTHON_VERSION,
+  JAVA_VERSION_MIN,
+  MAVEN_MINOR_MIN,
+  PYTHON_MINOR_MIN,
+} from '../support/installed.js';
 
 /** A failure that the user can fix. It is printed without a stack trace. */
 export class SetupError extends Error {}
@@ -31,14 +37,19 @@ const PROGRAMS = {
   },
   pgbouncer: { what: 'PgBouncer', apt: 'pgbouncer', dnf: 'pgbouncer', macos: 'brew install pgbouncer' },
   jdk: {
-    what: `a JDK of version ${JAVA_VERSION_MIN} or later (the first java on PATH)`,
+    what: `a JDK of version ${JAVA_VERSION_MIN} or later (the first java on PATH; see https://adoptium.net)`,
     apt: 'default-jdk-headless',
     dnf: 'java-latest-openjdk-devel',
     macos: 'brew install --cask temurin',
   },
-  maven: { what: 'Maven, to fetch Kafka (mvn on PATH)', apt: 'maven', dnf: 'maven', macos: 'brew install maven' },
+  maven: {
+    what: `Maven 3.${MAVEN_MINOR_MIN} or later, to fetch Kafka (mvn on PATH; see https://maven.apache.org/install)`,
+    apt: 'maven',
+    dnf: 'maven',
+    macos: 'brew install maven',
+  },
   pip: {
-    what: 'Python with pip, to fetch and run Kafka clients (python3 on PATH)',
+    what: `Python 3.${PYTHON_MINOR_MIN} or later with pip (python3 on PATH; see https://www.python.org/downloads/)`,
     apt: 'python3-pip',
     dnf: 'python3-pip',
     macos: 'brew install python',
@@ -107,7 +118,7 @@ const PROGRAMS = {
 
 /** Packages that are preferred if apt has them. */
 const PREFERRED: Partial<Record<Program, string>> = {
-  // The default JDK of Ubuntu 22.04 and Debian 11 is too old.
+  // A distribution's default JDK is often older.
   jdk: `openjdk-${JAVA_VERSION_MIN}-jdk-headless`,
   // It opens a page with a third of the whole browser's CPU time.
   chromium: 'chromium-headless-shell',
@@ -151,7 +162,7 @@ export function installPrograms(machine: Machine): void {
   if (machine.missingPrograms().length > 0) {
     throw advice(
       machine,
-      'The packages are installed, but PATH does not lead to them. Does an older version come first?',
+      'The packages are installed, but they are too old, or PATH does not lead to them. Does an older version come first?',
     );
   }
 }

@@ -18,7 +18,9 @@ import {
   findPgBouncer,
   findPostgres,
   hasJdk,
+  hasMaven,
   hasNssWrapper,
+  hasPython,
   namesNewGo,
   outputOf,
 } from '../support/installed.js';
@@ -41,8 +43,8 @@ const machine: Machine = {
     if (findPgBouncer() === undefined) missing.push('pgbouncer');
     if (!hasJdk()) missing.push('jdk');
     const tools = new Set(missingDownloads().map(({ tool }) => tool));
-    if (tools.has('Maven') && !machine.hasCommand('mvn')) missing.push('maven');
-    if (tools.has('pip') && outputOf('python3', '-m', 'pip', '--version') === undefined) missing.push('pip');
+    if (tools.has('Maven') && !hasMaven()) missing.push('maven');
+    if (tools.has('pip') && !hasPython()) missing.push('pip');
     if (tools.has('Go') && !namesNewGo(outputOf('go', 'version'))) missing.push('go');
     if (findChromium() === undefined) missing.push('chromium');
     if (!machine.hasCommand('kcat')) missing.push('kcat');

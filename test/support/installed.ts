@@ -4,11 +4,17 @@ import { existsSync, readdirSync, realpathSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 
-/** Kafka 4 needs this version of Java. */
-export const JAVA_VERSION_MIN = 17;
+/** The tests' Java programs are compiled for this release. */
+export const JAVA_VERSION_MIN = 25;
 
-/** The Kafka libraries for Go need Go 1.26. */
-export const GO_MINOR_MIN = 26;
+/** As in the `go` line of each `go.mod`: Go 1.27. */
+export const GO_MINOR_MIN = 27;
+
+/** As in `src/python/pyproject.toml`: Python 3.15. */
+export const PYTHON_MINOR_MIN = 15;
+
+/** Maven 3.10. */
+export const MAVEN_MINOR_MIN = 10;
 
 /** The version of Helm that the set-up fetches if `PATH` has none. */
 export const HELM_VERSION = '4.2.0';
@@ -103,11 +109,23 @@ export function hasJdk(): boolean {
   return compiler !== null && Number(compiler[1]) >= JAVA_VERSION_MIN;
 }
 
+/** True if the `python3` on `PATH` is new enough and has pip, which prints "pip 26.0 from FOLDER (python 3.15)". */
+export function hasPython(): boolean {
+  const minor = /\(python 3\.(\d+)\)$/.exec(outputOf('python3', '-m', 'pip', '--version') ?? '')?.[1];
+  return Number(minor) >= PYTHON_MINOR_MIN;
+}
+
+/** True if the `mvn` on `PATH` is new enough. */
+export function hasMaven(): boolean {
+  const [, major, minor] = /Apache Maven (\d+)\.(\d+)/.exec(outputOf('mvn', '--version') ?? '') ?? [];
+  return Number(major) > 3 || (Number(major) === 3 && Number(minor) >= MAVEN_MINOR_MIN);
+}
+
 export function hasNssWrapper(): boolean {
   return outputOf('env', `LD_PRELOAD=${NSS_WRAPPER}`, 'cat', '/proc/self/maps')?.includes(NSS_WRAPPER) === true;
 }
 
-/** True if the text names a version of Go that is new enough, as in "go1.26.2" or in apt's "Version: 2:1.26~1". */
+/** True if the text names a version of Go that is new enough, as in "go1.27.2" or in apt's "Version: 2:1.27~1". */
 export function namesNewGo(text = ''): boolean {
   return Number(/(?:\bgo|^Version: \d+:)1\.(\d+)/m.exec(text)?.[1]) >= GO_MINOR_MIN;
 }

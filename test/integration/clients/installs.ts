@@ -21,7 +21,7 @@ function java(name: string, version: string, profile = name.toLowerCase()): Inst
   const settings = [`-P${profile}`, `-Dclient.version=${version}`, `-DoutputDirectory=${folder}`];
   const commands = [
     ['mvn', '-q', '-B', '-f', pom!, 'dependency:copy-dependencies', ...settings],
-    ['javac', '-encoding', 'UTF-8', '-proc:none', '-cp', `${folder}/*`, '-d', folder, ...code],
+    ['javac', '-cp', `${folder}/*`, '-d', folder, ...code],
   ];
   const options = ['-Dorg.slf4j.simpleLogger.defaultLogLevel=error', '-cp', `${folder}:${folder}/*`];
   return {
@@ -30,8 +30,8 @@ function java(name: string, version: string, profile = name.toLowerCase()): Inst
   };
 }
 
-function python(library: string, version: string, ...dependencies: string[]): Install {
-  const download = pipDownload(library, version, dependencies);
+function python(library: string, version: string): Install {
+  const download = pipDownload(library, version);
   return {
     download,
     command: () => ['env', `PYTHONPATH=${download.folder}`, 'python3', `${PROGRAMS}/reader.py`, library],
@@ -77,10 +77,11 @@ export const INSTALLS = {
   consumer: java('Consumer', KAFKA_VERSION),
   iam: java('Consumer', KAFKA_VERSION, 'iam'),
   streams: java('Streams', KAFKA_VERSION),
-  spring: java('Spring', '4.0.0'),
-  connect: java('Connect', '4.1.0'),
-  mirror: java('Mirror', '4.1.1'),
-  flink: java('Flink', '2.0.1'),
+  spring: java('Spring', '4.2.1'),
+  connect: java('Connect', KAFKA_VERSION),
+  mirror: java('Mirror', KAFKA_VERSION),
+  // The newest Flink that has a Kafka connector.
+  flink: java('Flink', '2.2.1'),
   confluent: python('confluent-kafka', CONFLUENT_VERSION),
   deserializing: {
     download: SERIALIZERS,
@@ -93,9 +94,9 @@ export const INSTALLS = {
     ],
   },
   kafkaPython: python('kafka-python', '3.0.13'),
-  // The last version that shows control records to its program. Earlier ones don't run on Python 3.12.
+  // The last version that shows control records to its program. Earlier ones don't run on a current Python.
   oldKafkaPython: python('kafka-python', '2.0.3'),
-  aiokafka: python('aiokafka', '0.15.0', 'async-timeout==5.0.1', 'packaging==25.0', 'typing_extensions==4.16.0'),
+  aiokafka: python('aiokafka', '0.15.0'),
   olderSarama: {
     download: goBuild('sarama 1.45', OLDER_GO_PROGRAM, 'older'),
     command: () => [OLDER_GO_PROGRAM, 'sarama'],

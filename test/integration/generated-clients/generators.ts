@@ -9,7 +9,7 @@ import { JAVA_OPTIONS } from '../../support/kafka/java.js';
 
 const PROGRAMS = 'test/integration/generated-clients/programs';
 
-const OPENAPI_GENERATOR = '7.27.0';
+const OPENAPI_GENERATOR = '7.29.0';
 const JAVA_FOLDER = cacheFolder(`openapi-generator-${OPENAPI_GENERATOR}`);
 
 /** The first is the generator's default. */
@@ -81,7 +81,7 @@ export async function buildJava(document: string, folder: string, library: JavaL
     .map((file) => join('src/main/java', file));
   const own = ['Calls.java', `${library}/Library.java`].map((file) => resolve(PROGRAMS, file));
   const jars = join(JAVA_FOLDER, library, '*');
-  const options = [...JAVA_OPTIONS.map((option) => `-J${option}`), '-encoding', 'UTF-8', '-proc:none'];
+  const options = JAVA_OPTIONS.map((option) => `-J${option}`);
   await run(['javac', ...options, '-cp', jars, '-d', 'classes', ...generated, ...own], folder);
   return ['java', ...JAVA_OPTIONS, `-Djava.io.tmpdir=${folder}`, '-cp', `${folder}/classes:${jars}`, 'Calls'];
 }

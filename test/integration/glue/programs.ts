@@ -20,7 +20,7 @@ const SERDE: Download = {
   sources: [POM, CODE],
   commands: [
     ['mvn', '-q', '-B', '-f', POM, 'dependency:copy-dependencies', ...MAVEN_SETTINGS],
-    ['javac', '-encoding', 'UTF-8', '-proc:none', '-cp', `${JARS}/*`, '-d', JARS, CODE],
+    ['javac', '-cp', `${JARS}/*`, '-d', JARS, CODE],
   ],
 };
 

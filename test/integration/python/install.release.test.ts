@@ -12,7 +12,7 @@ import { startKafkaBroker } from '../../support/kafka/kafka-broker.js';
 import { Project, ROOT, succeeds } from '../package/project.js';
 
 const GUIDE = 'docs/guides/python.md';
-const PANDAS = 'numpy==2.4.6 pandas==3.1.2 python-dateutil==4.0.0 tzdata==2026.6';
+const PANDAS = 'numpy==2.6.0 pandas==3.1.2 python-dateutil==4.0.0 tzdata==2026.6';
 const [fromGit, buildWheel, fromWheel] = sectionOf(GUIDE, 'Install').match(/(?<=`)pip [^`]+/g)!;
 
 const INSTALLS = {

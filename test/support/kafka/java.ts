@@ -55,7 +55,7 @@ export function compiled(jars: string, source: string): string {
   const folder = join(jars, `${basename(source, '.java')}-${digest}`);
   if (existsSync(folder)) return folder;
   const draft = `${folder}.${process.pid}`;
-  const options = ['--release', String(JAVA_VERSION_MIN), '-encoding', 'UTF-8', '-proc:none'];
+  const options = ['--release', String(JAVA_VERSION_MIN)];
   execFileSync('javac', [...options, '-cp', `${jars}/*`, '-d', draft, source], { stdio: 'pipe' });
   try {
     renameSync(draft, folder);

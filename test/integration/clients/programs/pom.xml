@@ -1,5 +1,8 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- The jars of the Java readers, with one profile for each. ../installs.ts has their versions and the command. -->
+<!--
+  The jars of the Java readers, with one profile for each. ../installs.ts has their versions and the command.
+  slf4j-simple must have the major version of the slf4j-api that the profile's client brings.
+-->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>winnow.test</groupId>
@@ -20,7 +23,7 @@
         <dependency>
           <groupId>com.fasterxml.jackson.core</groupId>
           <artifactId>jackson-databind</artifactId>
-          <version>2.21.7</version>
+          <version>2.23.1</version>
         </dependency>
         <dependency>
           <groupId>org.slf4j</groupId>
@@ -76,12 +79,12 @@
         <dependency>
           <groupId>com.fasterxml.jackson.core</groupId>
           <artifactId>jackson-databind</artifactId>
-          <version>2.21.7</version>
+          <version>2.23.1</version>
         </dependency>
         <dependency>
           <groupId>org.slf4j</groupId>
           <artifactId>slf4j-simple</artifactId>
-          <version>2.0.17</version>
+          <version>2.0.20</version>
         </dependency>
       </dependencies>
     </profile>
@@ -131,7 +134,7 @@
         <dependency>
           <groupId>org.apache.flink</groupId>
           <artifactId>flink-connector-kafka</artifactId>
-          <version>4.0.1-2.0</version>
+          <version>5.0.0-2.2</version>
         </dependency>
         <dependency>
           <groupId>org.apache.flink</groupId>
@@ -158,7 +161,7 @@
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-dependency-plugin</artifactId>
-          <version>3.8.1</version>
+          <version>3.11.0</version>
         </plugin>
       </plugins>
     </pluginManagement>
