@@ -18,6 +18,9 @@ export const JAVA_OPTIONS = [
   '-XX:TieredStopAtLevel=1',
   '-XX:-UsePerfData',
   '-Xlog:disable',
+  // Without these two, Java warns of libraries such as Snappy and Netty, and a reader's warnings count as errors.
+  '--enable-native-access=ALL-UNNAMED',
+  '--sun-misc-unsafe-memory-access=allow',
 ];
 
 export function hasClassArchive(jars: string): boolean {
