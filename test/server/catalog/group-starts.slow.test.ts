@@ -54,6 +54,16 @@ describe.each(testDatabases())('on %s', (_, databases) => {
     return { database, starts, connect, clock, ask, fetch, take, save, groups };
   }
 
+  it('a group has its beginning from its first Fetch on, also if it commits that offset itself', async () => {
+    const { starts, ask, fetch, take } = await open();
+    const beginning = async () => (await starts.beginnings('kafka', ['g']))('g', 't', 0);
+    await ask('g');
+    await fetch(END);
+    expect(await beginning()).toBe(END);
+    await starts.run(steps.noteOutcomes((await take()).taken, [{ is: 'found', offset: END }], {}));
+    expect(await beginning()).toBe(END);
+  });
+
   it("a group's first Fetch makes its commit due until that is saved, and is then the group's beginning", async () => {
     const { starts, ask, fetch, take, save } = await open();
     expect(await ask('g')).toEqual([undefined]);

@@ -9,7 +9,7 @@ import type { Sql, SqlRow, SqlValue } from '../db/database.js';
 import { rowsIn } from '../db/rows-in.js';
 import { type FloorNote, provenFloorsOf, readFloorNote } from './floor-notes.js';
 import { mayBeOf, type NotedClient, noteKeyOf, ownerOf, type StartNote } from './start-note.js';
-import { afterFetch, awaitsStart, openUntilMs } from './start-rules.js';
+import { afterFetch, awaitsStart, beginningOf, openUntilMs } from './start-rules.js';
 
 const COLUMNS = `owner, topic, partition_id, client, software, until_ms, open_ms, group_digest, due_ms, note,
   id, state, floor_offset, end_offset, is_hint, is_asked, facts`.split(/,\s+/);
@@ -110,7 +110,7 @@ export class NoteTable {
     const key = `${groupDigest} ${topic}`;
     if (!this.#provenFloors.has(key))
       this.#provenFloors.set(key, provenFloorsOf(this.#floors.get('group', groupDigest, topic)));
-    const began = this.ofGroup(groupDigest, topic, partition).find((note) => note.began !== undefined)?.began;
+    const began = this.ofGroup(groupDigest, topic, partition).flatMap((note) => beginningOf(note) ?? [])[0];
     return began ?? this.#provenFloors.get(key)!.get(partition);
   }
 

@@ -59,6 +59,11 @@ export function awaitsStart({ basis, offset }: StartNote): boolean {
   return basis === 'fetch' && offset === undefined;
 }
 
+/** Known from the first Fetch on, because a tool may see the first commit before the note does. */
+export function beginningOf({ basis, offset, began }: StartNote): number | undefined {
+  return basis === 'fetch' ? offset : began;
+}
+
 export function isDue({ due }: StartNote, nowMs: number): boolean {
   return due !== undefined && nowMs < due.untilMs;
 }
@@ -163,8 +168,11 @@ export function afterCommit(
       // Another first Fetch may have lowered the note while the commit was on its way.
       if (note.offset! < outcome.offset) return { ...note, began: outcome.offset, due: again };
       return { ...saved, began: outcome.offset };
-    case 'found':
-      return { ...saved, offset: outcome.offset ?? note.offset, startsUntilMs: undefined };
+    case 'found': {
+      // Java may commit its position before Winnow does. The group has begun there all the same.
+      const began = outcome.offset === note.offset ? beginningOf(note) : note.began;
+      return { ...saved, offset: outcome.offset ?? note.offset, began, startsUntilMs: undefined };
+    }
     case 'refused':
       return { ...note, unsavedAtMs: nowMs, due: undefined };
     case 'retry': {
