@@ -22,7 +22,7 @@ defaults:
     shell: bash
 
 jobs:
-  # The runner brings Java, Maven, Python, PostgreSQL, Helm and Chrome. The tests' set-up installs the rest with sudo.
+  # The runner brings PostgreSQL, Helm and Chrome. The tests' set-up installs the rest with sudo.
   checks:
     name: .ci/run ${{ matrix.steps }}
     runs-on: ubuntu-24.04
@@ -52,6 +52,19 @@ jobs:
         with:
           go-version-file: test/integration/clients/programs/go.mod
           cache-dependency-path: test/integration/clients/programs/go.sum
+      - uses: actions/setup-java@v5
+        with: { distribution: temurin, java-version: '25' }
+      - name: Use Maven 3.10
+        run: |
+          mvn -q dependency:copy -Dartifact=org.apache.maven:apache-maven:3.10.3:tar.gz:bin -DoutputDirectory="$RUNNER_TEMP"
+          tar -xzf "$RUNNER_TEMP/apache-maven-3.10.3-bin.tar.gz" -C "$RUNNER_TEMP"
+          echo "$RUNNER_TEMP/apache-maven-3.10.3/bin" >> "$GITHUB_PATH"
+      # Iggy's clients need 3.13. The last version becomes python3.
+      - uses: actions/setup-python@v6
+        with:
+          python-version: |
+            3.13
+            3.15
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy,rustfmt --no-self-update
       - run: .ci/run install ${{ matrix.steps }}
 
@@ -80,6 +93,19 @@ jobs:
         with:
           go-version-file: test/integration/clients/programs/go.mod
           cache-dependency-path: test/integration/clients/programs/go.sum
+      - uses: actions/setup-java@v5
+        with: { distribution: temurin, java-version: '25' }
+      - name: Use Maven 3.10
+        run: |
+          mvn -q dependency:copy -Dartifact=org.apache.maven:apache-maven:3.10.3:tar.gz:bin -DoutputDirectory="$RUNNER_TEMP"
+          tar -xzf "$RUNNER_TEMP/apache-maven-3.10.3-bin.tar.gz" -C "$RUNNER_TEMP"
+          echo "$RUNNER_TEMP/apache-maven-3.10.3/bin" >> "$GITHUB_PATH"
+      # Iggy's clients need 3.13. The last version becomes python3.
+      - uses: actions/setup-python@v6
+        with:
+          python-version: |
+            3.13
+            3.15
       - uses: mamba-org/setup-micromamba@v2
       - run: .ci/run install ${{ matrix.suite }}
 

@@ -7,7 +7,7 @@ import { KAFKA_VERSION } from '../kafka/kafka-broker.js';
 export const CONFLUENT_VERSION = '2.16.2';
 
 /** The version is the one in `platformatic/package.json`. */
-export const PLATFORMATIC_FOLDER = cacheFolder('platformatic-kafka-1.35.0');
+export const PLATFORMATIC_FOLDER = cacheFolder('platformatic-kafka-2.20.0');
 
 /** The jars of Kafka Streams, which are fetched for its reader in `test/integration/clients/programs/`. */
 export const STREAMS_FOLDER = cacheFolder(`reader-streams-${KAFKA_VERSION}`);

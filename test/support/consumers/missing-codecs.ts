@@ -1,4 +1,4 @@
-/** Codecs that an application has to bring: kafkajs has only gzip, and `@platformatic/kafka` lacks zstd on Node 20. */
+/** Codecs that an application has to bring, because kafkajs has only gzip. */
 import { decompress, init } from '@bokuweb/zstd-wasm';
 import { uncompressSync } from 'snappy';
 

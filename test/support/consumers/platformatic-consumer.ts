@@ -5,7 +5,6 @@
 import type { EventEmitter } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { loadPlatformatic } from './libraries.js';
-import { fromZstd } from './missing-codecs.js';
 import type { NodeConsumer, Opening, Report } from './protocol.js';
 
 interface Message {
@@ -29,11 +28,7 @@ interface LibraryError extends Error {
 
 const RETRY_MS = 500;
 
-const { Consumer, compressionsAlgorithms, stringDeserializers } = await loadPlatformatic();
-if (!compressionsAlgorithms.zstd.available) {
-  compressionsAlgorithms.zstd.decompressSync = (data: Buffer | { buffer: Buffer }) =>
-    fromZstd(Buffer.isBuffer(data) ? data : data.buffer);
-}
+const { Consumer, stringDeserializers } = await loadPlatformatic();
 
 export async function open(options: Opening, report: (report: Report) => void): Promise<NodeConsumer> {
   const { topic, login } = options;
