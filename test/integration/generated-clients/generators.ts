@@ -9,7 +9,7 @@ import { JAVA_OPTIONS } from '../../support/kafka/java.js';
 
 const PROGRAMS = 'test/integration/generated-clients/programs';
 
-const OPENAPI_GENERATOR = '7.29.0';
+const OPENAPI_GENERATOR = '7.27.0';
 const JAVA_FOLDER = cacheFolder(`openapi-generator-${OPENAPI_GENERATOR}`);
 
 /** The first is the generator's default. */

@@ -7,7 +7,7 @@ import { JAVA_OPTIONS } from '../../support/kafka/java.js';
 const PROGRAMS = 'test/integration/tables/programs';
 const [POM, CODE] = [`${PROGRAMS}/pom.xml`, `${PROGRAMS}/Tables.java`];
 
-const VERSION = '3.8.0.Final';
+const VERSION = '3.6.0.Final';
 const JARS = cacheFolder(`debezium-${VERSION}`);
 const MAVEN = ['mvn', '-q', '-B', '-f', POM, '-gs', `${PROGRAMS}/central-only.xml`];
 
