@@ -61,6 +61,8 @@ const PLAIN: Options = {
   hookTimeout: 60_000,
   server: { deps: { external: [/\/dist\/(src|workers)\//] } },
   provide: { onlyReleaseTestsOf },
+  // Some spies record a service's start in `beforeAll`, and the tests after it read those calls.
+  clearMocks: false,
   // `releaseTest` needs this. tidy.test.ts forbids `only` in the tests themselves.
   allowOnly: true,
 };
