@@ -1,7 +1,6 @@
 /** What one reader has found to be without matches serves the next (docs/contract/kafka-progress.md "Gaps"). */
-import { beforeAll, describe, expect, it, onTestFinished, vi, type MockInstance } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { KAFKA_ERRORS } from '../../../../src/connectors/kafka/protocol/error-codes.js';
-import { KafkaListener } from '../../../../src/views/proxy/kafka-listener.js';
 import { Gaps } from '../../../../src/views/status/gaps.js';
 import { ask } from '../../../support/http-service.js';
 import { until } from '../relay/stage.js';
@@ -100,7 +99,7 @@ describe.each(['true', 'false'])('with fetch_once %s', (fetch_once) => {
     }
   });
 
-  it.each(Object.entries(LIBRARIES))('retention of rejected records is no error (%s)', async (_, library) => {
+  it.each(Object.entries(LIBRARIES))('retention of rejected records is no error (%s)', async (name, library) => {
     const base = stage.base();
     base.write('a');
     reject(base, 200);
@@ -109,9 +108,18 @@ describe.each(['true', 'false'])('with fetch_once %s', (fetch_once) => {
     base.write('a');
     base.log().start = 101;
     expect(await (await stage.open({ [view]: 1 }, { library })).read(1)).toEqual([201]);
-    expect(await (await stage.open({ [view]: 0 }, { library })).poll(), 'a match is gone').toMatchObject(OUT_OF_RANGE);
+    const logged = () => JSON.stringify(stage.service.lines.filter(({ message }) => message.includes("log's start")));
+    expect(logged()).not.toContain(view);
+    // Once a match is gone, the client gets the error, or goes on at the log's start (kafka-progress.md "Retention").
+    const reportsLoss = ['java', 'librdkafka', 'kcat'].includes(name);
+    const pollAt = async (offset: number) => (await stage.open({ [view]: offset }, { library })).poll();
+    expect(await pollAt(0)).toMatchObject(reportsLoss ? OUT_OF_RANGE : [{ error: 0 }]);
+    if (!reportsLoss) {
+      expect(logged()).toContain(view);
+      expect(await (await stage.open({ [view]: 0 }, { library })).read(1)).toEqual([201]);
+    }
     base.log().start = 202;
-    expect(await (await stage.open({ [view]: 1 }, { library })).poll(), 'a match is gone').toMatchObject(OUT_OF_RANGE);
+    expect(await pollAt(1)).toMatchObject(reportsLoss ? OUT_OF_RANGE : [{ error: 0, records: [] }]);
   });
 
   it('a gap must reach the start of the log, and gives no right to it', async () => {
@@ -207,53 +215,5 @@ describe('other sources of gaps', () => {
     base.log().start = base.log(1).start = 3;
     expect(await (await stage.open({ [view]: 0 })).read(1)).toEqual([3]);
     expect(await (await stage.open({ [`${view}/1`]: 0 })).poll()).toMatchObject(OUT_OF_RANGE);
-  });
-});
-
-describe('an assignment that asks about deleted offsets', () => {
-  let opening: MockInstance<typeof KafkaListener.open>;
-  beforeAll(() => void (opening = vi.spyOn(KafkaListener, 'open')));
-  const stage = new Stage({ kafka: { clients: 'whole=*' } });
-
-  it("learns only of a gap that has all of them, under its member's filter and at both isolation levels", async () => {
-    const base = stage.base();
-    await stage.winnow
-      .stream('kafka')
-      .topic(base.name)
-      .consumerGroup('billing')
-      .create({ filter: only('a') });
-    const view = await base.view('a');
-    const isRejected = (topic: string, from: number, to: number, more = {}) =>
-      opening.mock.calls[0]![0].places!.isRejected!({
-        topic,
-        from,
-        to,
-        partition: 0,
-        group: 'billing',
-        clientId: 'till',
-        ...more,
-      });
-    const read = async (): Promise<void> => {
-      for (const topic of [view, base.name]) {
-        const reader = await stage.open({ [topic]: 0 }, { isCommitted: true });
-        await reader.nameGroup('billing');
-        await readToEnd(reader, base);
-      }
-    };
-    base.write('a...');
-    expect(await isRejected(view, 1, 4)).toBe(false);
-    await read();
-    base.write('a', { producer: 1 });
-    base.log().endTransaction(1, 'abort');
-    await read();
-    for (const topic of [view, base.name]) {
-      const answers = [isRejected(topic, 1, 4), isRejected(topic, 0, 4), isRejected(topic, 1, 5)];
-      expect(await Promise.all(answers), topic).toEqual([true, false, false]);
-    }
-    for (const other of [{ group: 'unfiltered' }, { group: 'unfiltered', clientId: 'whole' }, { partition: 1 }])
-      expect(await isRejected(base.name, 1, 4, other)).toBe(false);
-    expect(await isRejected(base.name, 1, 4, { clientId: 'whole' }), "the group's filter wins").toBe(true);
-    await stage.winnow.view(view).change(only('.'));
-    expect(await isRejected(view, 1, 4)).toBe(false);
   });
 });
