@@ -25,7 +25,6 @@ import type { ViewStatus } from '../../api/views.js';
 import { figure } from '../terminal-text.js';
 import { addGroupConditions, addViewConditions } from './kafka-conditions.js';
 import { fallbackWarning, repeatedFetches } from './kafka-fetching.js';
-import { addMigratedViews } from './kafka-migrated-views.js';
 import type { Delivery, KafkaFindings, ReaderDelivery, ReaderName } from './kafka-report.js';
 import { everyFilter } from './saved-filter.js';
 import { type ServiceAccess, unless } from './service-command.js';
@@ -170,6 +169,8 @@ async function viewReaders(
         );
     }
   }
+  // This module loads the engine, which `--help` doesn't need.
+  const { addMigratedViews } = await import('./kafka-migrated-views.js');
   await addMigratedViews(winnow, privateViews, findings);
   return readers;
 }
