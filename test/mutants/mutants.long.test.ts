@@ -3,13 +3,13 @@
  * tests or in their inputs. CI tries the leaks, and `npm run mutants` all mistakes.
  */
 import { execFile } from 'node:child_process';
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import ts from 'typescript';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import type { JsonTestResults } from 'vitest/reporters';
+import type { JsonTestResults } from 'vitest/node';
 import { testSize } from '../support/fuzz-mode.js';
 import { LEAKS } from './leaks.js';
 import { type Mutant, plant } from './mutant.js';
@@ -119,8 +119,12 @@ async function runScript(name: string): Promise<string> {
 
 /** Returns `agree`, or the failure of a test. A file that fails to load has noticed nothing, so that rejects. */
 async function runTests(file: string): Promise<string> {
-  const { out, error } = await runNode('node_modules/vitest/vitest.mjs', 'run', '--reporter=json', file);
-  expect(out, error).toMatch(/^\{/);
+  const report = join(copy, 'report.json');
+  rmSync(report, { force: true });
+  const words = ['run', '--reporter=json', `--outputFile=${report}`, file];
+  const { error } = await runNode('node_modules/vitest/vitest.mjs', ...words);
+  expect(existsSync(report), error).toBe(true);
+  const out = readFileSync(report, 'utf8');
   const { success, testResults } = JSON.parse(out) as JsonTestResults;
   if (success) return 'agree';
   const failures = testResults.flatMap((one) => one.assertionResults).flatMap((test) => test.failureMessages ?? []);
