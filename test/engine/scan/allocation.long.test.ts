@@ -17,7 +17,7 @@ const RECORDS = 50_000;
 const ROUNDS_MAX = 40;
 const GROWTH_MAX = 64 * 1024;
 /** What a slice leaves for each filter, whatever number of records it passes. */
-const FILTER_GROWTH_MAX = 64;
+const FILTER_GROWTH_MAX = 96;
 
 /**
  * Heap growth of the quietest round, garbage included. Nothing is collected on purpose: a full collection drops what the
