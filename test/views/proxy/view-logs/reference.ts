@@ -85,8 +85,7 @@ export function objectionTo(answer: Answer, terms: Terms, source: Source, sent: 
   const rules = source.rules.filter(({ replacedAt }) => replacedAt > sent.at);
   const objections = epochs.flatMap((epoch) =>
     rules.map(
-      (rule) =>
-        placeObjection(answer, terms, epoch, log.start) ?? recordsObjection(answer, terms, source, sent, epoch, rule),
+      (rule) => placeObjection(answer, terms, epoch, log) ?? recordsObjection(answer, terms, source, sent, epoch, rule),
     ),
   );
   if (objections.length === 0) return 'that broker does not lead in that epoch';
@@ -119,14 +118,16 @@ function placeObjection(
   answer: Answer,
   { library, isCommitted }: Terms,
   log: EpochLog,
-  logStart: number,
+  { start: logStart, epochs }: ModelLog,
 ): string | undefined {
   const { asked, batches, next, highWatermark, lastStableOffset } = answer;
   const divergesAt = library.sendsLastEpoch && log.divergence(asked.offset, asked.lastEpoch)?.end;
   if (divergesAt !== answer.divergesAt) return `its log diverges at ${divergesAt}, not at ${answer.divergesAt}`;
   if (divergesAt !== undefined) return batches.length === 0 ? undefined : 'its log has diverged';
-  if (highWatermark < next || highWatermark > log.end || lastStableOffset > highWatermark)
-    return `the ends ${highWatermark} and ${lastStableOffset} don't fit a log that ends at ${log.end}`;
+  // For a reader below the log's start, Winnow looks up the start and the end. A later leader may answer that.
+  const end = asked.offset < logStart ? Math.max(...epochs.slice(log.epoch).map((one) => one.end)) : log.end;
+  if (highWatermark < next || highWatermark > end || lastStableOffset > highWatermark)
+    return `the ends ${highWatermark} and ${lastStableOffset} don't fit a log that ends at ${end}`;
   if (batches.length > 0 && next > log.endFor(isCommitted)) return 'it reaches into an open transaction';
   const epochAt = (offset: number): number | undefined => log.batches.find((batch) => batch.next > offset)?.epoch;
   const isJump = ({ leaderEpoch, lastOffset }): boolean => leaderEpoch === -1 && lastOffset < logStart;
