@@ -25,7 +25,7 @@ const DAMAGE = [
 
 const text = (): string => several(12, () => random.pick(CHARACTERS)).join('');
 const shuffled = (members: object): object =>
-  random.chance(0.7) ? members : Object.fromEntries(Object.entries(members).toSorted(() => random.next() - 0.5));
+  random.chance(0.7) ? members : Object.fromEntries(random.shuffled(Object.entries(members)));
 
 function randomHeader(): object {
   const [kind, value] = random.pick<[string, unknown]>([

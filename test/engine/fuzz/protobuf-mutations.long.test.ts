@@ -12,8 +12,8 @@ import { EVERY_KIND, EVERY_KIND_MESSAGE } from '../../support/random/random-prot
 import { ProtobufTrial } from '../../support/random/random-protobuf-trial.js';
 import { Seeded } from '../../support/random/seeded.js';
 
-const LIMITS = { maxPayloadBytes: 1 << 20, maxDepth: 2 };
-const PAYLOADS = fuzzScale(400, 4000);
+/** Five payloads share a schema. With fewer than twenty schemas, chance decides which reasons occur. */
+const PAYLOADS = Math.max(fuzzScale(400, 4000), 100);
 const CHANGES = testSize === 'fuzz' ? 1500 : 150;
 const PAYLOAD_BYTES_MAX = 250;
 const SEED = fuzzSeed(81);
@@ -30,7 +30,9 @@ function trials(random: Seeded): [Uint8Array, ProtobufTrial][] {
   const style = { chanceLeft: 0.5, chanceFault: 0, levelsMax: 1 };
   while (payloads.length < PAYLOADS) {
     const schema = random.chance(0.3) ? every : compileProtobuf(randomDescriptorSet(random), 'r.M0');
-    const trial = new ProtobufTrial([schema], fittingProtobufPaths(random, schema.root), LIMITS);
+    // Few payloads have three levels, so only the lower limit refuses enough of them.
+    const limits = { maxPayloadBytes: 1 << 20, maxDepth: random.pick([1, 2, 2]) };
+    const trial = new ProtobufTrial([schema], fittingProtobufPaths(random, schema.root), limits);
     for (let count = 0; count < 5; count++) {
       const payload = randomPayload(random, schema.root, style);
       if (payload.length > 0 && payload.length <= PAYLOAD_BYTES_MAX) payloads.push([payload, trial]);

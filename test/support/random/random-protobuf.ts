@@ -257,8 +257,7 @@ class Writer {
     }
     if (random.chance(0.2)) parts.push(this.unknown());
     // Occurrences of different fields stand in any order.
-    if (random.chance(0.5)) parts.sort(() => random.next() - 0.5);
-    return this.bytes.joined(parts);
+    return this.bytes.joined(random.chance(0.5) ? random.shuffled(parts) : parts);
   }
 
   private field(field: ProtobufField, level: number): Uint8Array {
@@ -307,8 +306,7 @@ class Writer {
     for (let times = isDeep ? 0 : random.pick([0, 1, 1, 1, 1, 2]); times > 0; times--)
       parts.push(this.field(value, level + 1));
     if (random.chance(0.1)) parts.push(this.unknown());
-    if (random.chance(0.3)) parts.sort(() => random.next() - 0.5);
-    return this.bytes.joined(parts);
+    return this.bytes.joined(random.chance(0.3) ? random.shuffled(parts) : parts);
   }
 
   /** A field that no schema declares. */

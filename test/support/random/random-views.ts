@@ -68,7 +68,7 @@ export function editedView(random: Seeded, view: RandomView): RandomView {
   const list = random.pick(used.length > 0 && random.chance(0.8) ? used : LISTS);
   const other = random.pick(LISTS.filter((one) => one !== list));
   const paths = options[list] ?? [];
-  const [path = randomPath(random), ...rest] = shuffled(random, paths);
+  const [path = randomPath(random), ...rest] = random.shuffled(paths);
   const changes = random.pick([
     { [list]: [...paths, randomPath(random)] },
     { [list]: rest },
@@ -95,11 +95,6 @@ export function requestOfView({ dialect, condition, options }: RandomView): Want
 
 function some<T>(random: Seeded, make: () => T): T[] {
   return Array.from({ length: 1 + random.below(3) }, make);
-}
-
-function shuffled<T>(random: Seeded, items: readonly T[]): T[] {
-  const keyed = items.map((item) => ({ item, key: random.next() }));
-  return keyed.toSorted((a, b) => a.key - b.key).map(({ item }) => item);
 }
 
 function randomPath(random: Seeded): string {
@@ -129,13 +124,13 @@ function randomValue(random: Seeded, field: string, op: string): Value {
 function edited(random: Seeded, condition: Condition): Condition {
   const roll = random.next();
   if (roll < 0.2) {
-    const parts = shuffled(random, [condition, randomCondition(random, 1)]);
+    const parts = random.shuffled([condition, randomCondition(random, 1)]);
     return { op: random.pick(['all', 'all', 'any']), parts };
   }
   if ('parts' in condition) {
     const { op, parts } = condition;
     if (roll < 0.45) return random.pick(parts);
-    if (roll < 0.55) return { op, parts: shuffled(random, parts) };
+    if (roll < 0.55) return { op, parts: random.shuffled(parts) };
     const at = random.below(parts.length);
     return { op, parts: parts.with(at, edited(random, parts[at]!)) };
   }
