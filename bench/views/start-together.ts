@@ -50,9 +50,7 @@ const [ours = [], theirs = []] = await inTurns(builds, integer('--rounds', value
 const due = checksumOf(
   groups.map((_, at) => PARTITIONS.map((id) => [id, views.length + (at % views.length)] as const)),
 );
-for (const [name, runs] of Object.entries({ This: ours, 'The other': theirs })) {
-  if (runs.some(({ checksum }) => checksum !== due)) throw new Error(`${name} build's groups got the wrong records.`);
-}
+if (ours.some(({ checksum }) => checksum !== due)) throw new Error("This build's groups got the wrong records.");
 
 printHead([
   'Stage',
@@ -71,6 +69,8 @@ for (const [at, stage] of STAGES.entries()) {
   printRow([`${groups.length} groups ${stage}`, ...cells]);
 }
 console.log(`\nChecksum: ${due.toString(16)}`);
+const wrongRounds = theirs.filter(({ checksum }) => checksum !== due).length;
+if (wrongRounds > 0) console.log(`The other build's groups got the wrong records in ${wrongRounds} of its rounds.`);
 
 async function runStages(dist: string): Promise<Run> {
   const folder = mkdtempSync(join(tmpdir(), 'winnow-start-'));
