@@ -14,18 +14,23 @@ import { engineKernel } from '../../support/kernel.js';
 import { newRunner, planOf } from '../../support/scan/scan-harness.js';
 
 const RECORDS = 50_000;
-const ROUNDS_MAX = 40;
+const ROUNDS_MAX = 200;
 const GROWTH_MAX = 64 * 1024;
 /** What a slice leaves for each filter, whatever number of records it passes. */
 const FILTER_GROWTH_MAX = 96;
+/**
+ * Work that is done once for each batch leaves more or less, depending on what V8 has inlined in that process: the
+ * same slice leaves between 23 and 72 kB. This allows for that, and is a sixteenth of one smallest object per record.
+ */
+const BATCHES_GROWTH_MAX = RECORDS;
 
 /**
  * Heap growth of the quietest round, garbage included. Nothing is collected on purpose: a full collection drops what the
  * engine learnt, and learning it again allocates. A round in which the engine collected by itself does not count.
  */
-function quietestGrowth(run: () => void): number {
+function quietestGrowth(growthMax: number, run: () => void): number {
   let least = Infinity;
-  for (let round = 0; round < ROUNDS_MAX && least >= GROWTH_MAX; round += 1) {
+  for (let round = 0; round < ROUNDS_MAX && least >= growthMax; round += 1) {
     const before = process.memoryUsage().heapUsed;
     run();
     const growth = process.memoryUsage().heapUsed - before;
@@ -94,7 +99,7 @@ test.each(['iggy', 'ndjson'] as const)('%s records rejected by forty filters tha
       ],
     }),
   );
-  const unasked = expectQuiet(filters, format);
+  const unasked = expectQuiet(filters, format, BATCHES_GROWTH_MAX);
   // The equality index can't rule these filters out, so only the kernel's answers spare their evaluation.
   if (engineKernel()) expect(unasked).toBeGreaterThan(0.9 * RECORDS * filters.length);
 });
@@ -107,7 +112,7 @@ test("records in Glue's plain frames", () => {
  * Runs a slice from the second record to the last but one, so that no page opens or closes in it. Returns how many
  * evaluations it was spared.
  */
-function expectQuiet(filters: readonly (string | object)[], kind: keyof typeof SEGMENTS = 'iggy'): number {
+function expectQuiet(filters: readonly (string | object)[], kind: keyof typeof SEGMENTS = 'iggy', allowed = 0): number {
   const segment = SEGMENTS[kind];
   const isGlue = kind === 'glue';
   const format = isGlue ? 'iggy' : kind;
@@ -135,13 +140,14 @@ function expectQuiet(filters: readonly (string | object)[], kind: keyof typeof S
   const bounds = { ...task.bounds, recordsMax: RECORDS - 2 };
   let examined = 0;
   let unasked = 0;
-  const growth = quietestGrowth(() => {
+  const growthMax = GROWTH_MAX + filters.length * FILTER_GROWTH_MAX + allowed;
+  const growth = quietestGrowth(growthMax, () => {
     const state = { ...first.ok.state, table: first.ok.state.table.slice() };
     const reply = runner.run({ ...task, bounds, state });
     examined = 'ok' in reply ? reply.ok.counters.rejected : 0;
     unasked = 'ok' in reply ? reply.ok.counters.skippedByIndex + reply.ok.counters.skippedByPrefilter : 0;
   });
   expect(examined).toBe((RECORDS - 2) * filters.length);
-  expect(growth).toBeLessThan(GROWTH_MAX + filters.length * FILTER_GROWTH_MAX);
+  expect(growth).toBeLessThan(growthMax);
   return unasked;
 }
