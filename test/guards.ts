@@ -14,6 +14,7 @@ const AGAINST_LOSS = [
   'views/proxy/fetch/read-on.long',
   'views/proxy/fetch/views.long',
   'views/proxy/commits/first-commit.long',
+  'views/proxy/commits/interrupted-reset.long',
   'views/proxy/commits/outages.long',
   'views/proxy/commits/reset-mark.long',
   'views/proxy/commits/returns.long',

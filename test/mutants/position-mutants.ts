@@ -77,8 +77,8 @@ export const POSITION_MUTANTS: Readonly<Record<string, readonly Mutant[]>> = {
     {
       rule: 'a new group waits until the catalog has its note',
       file: 'src/views/proxy/commits/offset-fetch.ts',
-      from: 'if (commit === undefined) throw',
-      to: 'if (false) throw',
+      from: 'if (noted === undefined && !(',
+      to: 'if (false && !(',
     },
   ],
   'test/views/proxy/commits/first-commit.long.test.ts': [
@@ -111,8 +111,42 @@ export const POSITION_MUTANTS: Readonly<Record<string, readonly Mutant[]>> = {
     {
       rule: "a partition waits while the catalog doesn't know of its first Fetch",
       file: 'src/views/proxy/commits/fetch-side.ts',
-      from: 'held !== undefined || (isFirst &&',
-      to: 'held !== undefined || (false &&',
+      from: '(isFirst && !isUnseen',
+      to: '(false && !isUnseen',
+    },
+    {
+      rule: "a group that may have read during catalog.grace goes on at the log's start",
+      file: 'src/server/catalog/groups/start-steps.ts',
+      from: 'fetch.hasGrace ?',
+      to: 'false ?',
+    },
+  ],
+  'test/views/proxy/commits/interrupted-reset.long.test.ts': [
+    {
+      rule: 'a reset after retention goes on when the client has reconnected',
+      file: 'src/views/proxy/commits/fetch-side.ts',
+      from: 'found.overtaken && reading.isFirst',
+      to: 'found.overtaken && false',
+    },
+    {
+      rule: "a group doesn't return to the position of its reset",
+      file: 'src/server/catalog/groups/start-steps.ts',
+      from: 'if (undone !== undefined) unsaved.push',
+      to: 'if (false) unsaved.push',
+    },
+  ],
+  'test/views/proxy/commits/returns.long.test.ts': [
+    {
+      rule: "a note stands in for a commit that has expired before the source topic's would",
+      file: 'src/server/catalog/groups/start-rules.ts',
+      from: 'commit === undefined && hasJustExpired',
+      to: 'false && hasJustExpired',
+    },
+    {
+      rule: "Winnow doesn't commit while a transaction may",
+      file: 'src/server/catalog/groups/start-rules.ts',
+      from: 'nowMs < (note.committingUntilMs ?? 0)',
+      to: 'false',
     },
   ],
   'test/views/proxy/commits/due-commits.test.ts': [

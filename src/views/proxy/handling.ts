@@ -88,8 +88,8 @@ const showAndAudit: ReplyStep = async (call, reply) => {
   return shown;
 };
 
-const beforeCommit: Handling['before'] = (call) => {
-  call.groups?.noteOffsetCommit(call);
+const beforeCommit: Handling['before'] = async (call) => {
+  await call.groups?.noteOffsetCommit(call);
   return setResetMarks(call);
 };
 
@@ -142,7 +142,7 @@ export const HANDLING: Readonly<Record<ApiName, Handling>> = {
   InitProducerId: PASS,
   AddOffsetsToTxn: PASS,
   EndTxn: PASS,
-  TxnOffsetCommit: PASS,
+  TxnOffsetCommit: { before: (call) => call.groups?.noteOffsetCommit(call) },
   DescribeAcls: READ_ONLY,
   CreateAcls: PASS,
   DeleteAcls: PASS,

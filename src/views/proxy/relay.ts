@@ -421,9 +421,10 @@ export class Relay {
     };
     const onEnd = (fault?: unknown): void => (fault === undefined ? this.endIfFinished() : this.end(fault));
     const confirmLogin = async (): Promise<unknown> => link!.isAccepted || this.requestTopics(this.request!, [], 4);
+    const common = { keeper, clock, client, confirmLogin };
     return {
-      groups: new GroupSide({ keeper, clock, client, ask, whenIdle: (work) => turn.lend(work, isUsable, onEnd) }),
-      fetches: new FetchSide({ keeper, clock, client, confirmLogin, lendDuring: (waited) => turn.giveDuring(waited) }),
+      groups: new GroupSide({ ...common, ask, whenIdle: (work) => turn.lend(work, isUsable, onEnd) }),
+      fetches: new FetchSide({ ...common, lendDuring: (waited) => turn.giveDuring(waited) }),
     };
   }
 

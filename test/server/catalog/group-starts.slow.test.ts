@@ -120,9 +120,10 @@ describe.each(testDatabases())('on %s', (_, databases) => {
     expect(await groups()).toHaveLength(names.length);
   });
 
-  it('nothing is written for a classic member with a commit, for asking again, or for a poll', async () => {
+  it('nothing is written for asking again, for a classic member's Fetch at its commit, or for a poll', async () => {
     const { database, ask, fetch, take } = await open();
     const commit = { offset: 4n, metadata: '' };
+    await ask('classic', commit, [0], false);
     await ask('renewed', commit, [1]);
     const write = vi.spyOn(database, 'write');
     expect([await ask('classic', commit, [0], false), await ask('renewed', commit, [1])]).toEqual([[4], [4]]);

@@ -8,8 +8,7 @@
  * - If the old replica gets the Fetch, it marks this release's note as it would its own (`note-table.ts`).
  */
 import type { SqlRow } from '../db/database.js';
-import type { NotedClient } from './start-note.js';
-import type { NotedFetch } from './start-rules.js';
+import type { NotedClient, NotedFetch } from './start-note.js';
 
 export interface FloorNote extends NotedClient {
   /** A digest of the group id. */

@@ -15,29 +15,21 @@ import {
   COMMIT_DUE_MS,
   COMMIT_RETRY_MS,
   DEFAULT_RETENTION_MS,
+  EXPIRY_MARGIN_CHECKS,
   NOTE_OPEN_MS,
   RENEW_MS_MAX,
   RENEWALS_PER_RETENTION,
+  SECOND_CHECK_MS,
   SHARED_START_MS,
   START_MS,
 } from '../../../core/limits/start-limits.js';
-import type { StartNote } from './start-note.js';
+import { isRecovering } from './overtaken-notes.js';
+import type { NotedFetch, StartNote } from './start-note.js';
 
 export interface Times {
   readonly nowMs: number;
   /** The broker's `offsets.retention.minutes`. Undefined if the broker doesn't tell Winnow. */
   readonly retentionMs: number | undefined;
-}
-
-/** A connection's first Fetch of a partition, or a later one after a time without a match. */
-export interface NotedFetch {
-  readonly topic: string;
-  readonly partition: number;
-  readonly offset: number;
-  readonly isFirst: boolean;
-  /** True if a ListOffsets on the same connection has led to this offset. */
-  readonly isListed: boolean;
-  readonly connection: string;
 }
 
 /**
@@ -79,14 +71,22 @@ export function openUntilMs(note: StartNote): number {
     return note.startsUntilMs;
   if (note.savedAtMs === undefined) return Math.max(note.askedAtMs, note.unsavedAtMs ?? 0) + NOTE_OPEN_MS;
   const isRenewed = note.needsRenewal && (note.connection !== undefined || !note.isMember);
-  return isRenewed ? Number.MAX_SAFE_INTEGER : (note.startsUntilMs ?? 0);
+  if (isRenewed) return Number.MAX_SAFE_INTEGER;
+  const returnsUntilMs = note.askedAtMs + (note.connection === undefined ? START_MS : NOTE_OPEN_MS);
+  return Math.max(note.startsUntilMs ?? 0, returnsUntilMs, note.overtaken?.untilMs ?? 0);
 }
 
 /** Returns the offset that stands in for a commit which Winnow couldn't make or renew. `commit` is the group's own. */
 export function unsavedOffsetOf(note: StartNote, commit: number | undefined, times: Times): number | undefined {
   const { nowMs, retentionMs } = times;
   const { offset, savedAtMs, unsavedAtMs = -Infinity } = note;
-  if (nowMs >= unsavedAtMs + (retentionMs ?? DEFAULT_RETENTION_MS)) return undefined;
+  const [keptMs, marginMs] = [retentionMs ?? DEFAULT_RETENTION_MS, EXPIRY_MARGIN_CHECKS * renewMsOf(retentionMs)];
+  if (commit === undefined && awaitsStart(note) && nowMs >= (note.unseenFromMs ?? Infinity))
+    return note.log?.start ?? 0;
+  // On the source topic, the group would have committed until it stopped, and that commit would expire later.
+  const hasJustExpired = note.needsRenewal && Math.abs(nowMs - (savedAtMs ?? Infinity) - keptMs) < marginMs;
+  if (commit === undefined && hasJustExpired) return offset;
+  if (nowMs >= unsavedAtMs + keptMs + marginMs) return undefined;
   if (commit !== undefined) return commit === note.began && savedAtMs === undefined ? offset : undefined;
   // A commit that is gone before it can have expired was deleted on purpose.
   if (savedAtMs !== undefined) return nowMs < savedAtMs + (retentionMs ?? 0) ? undefined : offset;
@@ -103,6 +103,7 @@ export function afterFetch(before: StartNote, fetch: NotedFetch, unstarted: numb
   if (note.due !== undefined || !needsCommit(note, fetch, times)) return note;
   const unsavedAtMs = note.savedAtMs === undefined ? nowMs : note.unsavedAtMs;
   if (note.connection === undefined && !isRenewedByWinnow(note)) return { ...note, unsavedAtMs };
+  if (nowMs < (note.committingUntilMs ?? 0)) return { ...note, unsavedAtMs: nowMs };
   const sinceMs = note.missingStarts ? nowMs : note.askedAtMs;
   const fromMs = Math.max(nowMs, note.hasRivals && note.basis === 'fetch' ? sinceMs + SHARED_START_MS : 0);
   return { ...note, unsavedAtMs, due: { fromMs, untilMs: fromMs + COMMIT_DUE_MS } };
@@ -119,8 +120,9 @@ function withStart(note: StartNote, fetch: NotedFetch, unstarted: number, nowMs:
   if (!fetch.isFirst) return note;
   if (awaitsStart(note)) {
     const others = Object.entries(note.lookups ?? {}).filter(([connection]) => connection !== fetch.connection);
-    // A non-member may only have asked, and the Fetch may be that of another program which has merely reconnected.
-    const isInDoubt = !note.isMember && note.isShared && !fetch.isListed;
+    // A non-member may only have asked, and the Fetch may be another program's. A consumer resets and fetches at once.
+    const isPrompt = fetch.isListed && nowMs < note.askedAtMs + SECOND_CHECK_MS;
+    const isInDoubt = (!note.isMember && note.isShared && !isPrompt) || nowMs >= (note.unseenFromMs ?? Infinity);
     return {
       ...note,
       offset: Math.min(
@@ -160,7 +162,9 @@ export function afterCommit(
   outcome: Exclude<CommitOutcome, { is: 'needless' }>,
   nowMs: number,
 ): StartNote {
-  const saved = { ...note, basis: 'commit', savedAtMs: nowMs, unsavedAtMs: undefined, due: undefined } as const;
+  const overtaken = isRecovering(note, nowMs) ? note.overtaken : undefined;
+  const done = { savedAtMs: nowMs, unsavedAtMs: undefined, due: undefined, overtaken };
+  const saved = { ...note, ...done, basis: 'commit' } as const;
   const again = { fromMs: nowMs, untilMs: nowMs + COMMIT_DUE_MS, isTried: true } as const;
   switch (outcome.is) {
     case 'saved':
@@ -189,6 +193,8 @@ export function afterClose(note: StartNote, hasLeft: boolean, nowMs: number): St
   if (hasLeft && note.isShared && note.offset === undefined)
     return { ...note, connection: undefined, startsUntilMs: nowMs + START_MS };
   const closed = { ...note, connection: undefined, startsUntilMs: hasLeft ? undefined : note.startsUntilMs };
+  if (hasLeft && note.isShared && isRecovering(note, nowMs))
+    closed.overtaken = { ...note.overtaken!, untilMs: nowMs + START_MS };
   const isWaitedFor = note.due?.attempt !== undefined || isRenewedByWinnow(closed);
   return isWaitedFor ? closed : { ...closed, due: undefined };
 }

@@ -2,14 +2,17 @@
 import {
   CLOSED_NOTES_MAX,
   COMMIT_TAKEN_MS,
+  GRACE_START_MS,
   LOOKUPS_PER_NOTE,
   RECHECKED_MS,
+  START_MS,
 } from '../../../core/limits/start-limits.js';
 import { type Commit, commitOf, nextOffsetOf } from '../../../connectors/kafka/floor.js';
 import { noteStartForFloors, resumeOffsetOf } from './floor-notes.js';
 import type { NoteStep } from './group-starts.js';
 import type { NoteTable } from './note-table.js';
-import { type Asker, type NotedClient, noteKeyOf, type StartNote } from './start-note.js';
+import { isRecovering, undoneResetOf, withRecovery, withAnswer } from './overtaken-notes.js';
+import { type Asker, type NotedClient, type NotedFetch, noteKeyOf, type StartNote } from './start-note.js';
 import {
   afterClose,
   afterCommit,
@@ -19,7 +22,7 @@ import {
   dueOffsetOf,
   isDue,
   isRenewedByWinnow,
-  type NotedFetch,
+  renewMsOf,
   type Times,
   unsavedOffsetOf,
 } from './start-rules.js';
@@ -42,20 +45,26 @@ export interface OffsetFetch extends Pick<Times, 'retentionMs'> {
   readonly isRunning: boolean;
   /** True if the client has joined the group, or has sent a heartbeat, on this very connection. */
   readonly hasJoined?: boolean;
+  readonly hasGrace?: boolean;
 }
+
+type Partition = Pick<StartNote, 'topic' | 'partition'>;
 
 /** One partition of a ListOffsets request. `logStart` is the answer, if the connection has asked for nothing else. */
-export interface Lookup extends Pick<StartNote, 'topic' | 'partition'> {
+export interface Lookup extends Partition {
   readonly logStart: number | undefined;
+  /** The answer, if the request is for the log's end or for a time. */
+  readonly end?: number | undefined;
 }
 
-export interface LookedUp {
+/** `overtaken` is set while the client is on its way back into the log, on whichever connection that began. */
+export interface LookedUp extends Pick<StartNote, 'overtaken'> {
   readonly awaitsStart: boolean;
   /** What a replica of 0.9.0 has promised the client in place of the log's end. */
   readonly resumeOffset: number | undefined;
 }
 
-export interface Checked {
+export interface Checked extends Pick<StartNote, 'overtaken'> {
   /** The keys of the notes that the Fetch must wait for. */
   readonly due: readonly string[];
   /** True if a new member still lacks its commit. It may be about to reconnect, so the next check must come soon. */
@@ -88,34 +97,53 @@ function answer(table: NoteTable, fetch: OffsetFetch, asked: AskedPartition): nu
   const asker = { ...fetch.asker, connection, isMember, needsRenewal };
   const commit = commitOf(asked.stored);
   // Whoever may describe a group can make a note, so another principal's note counts only if it is a member's.
-  const unsaved = notes
-    .filter(
-      (note) => note === own || note.isMember || (note.principal !== undefined && note.principal === asker.principal),
-    )
-    .flatMap((note) => unsavedOffsetOf(note, commit, { nowMs: table.nowMs, retentionMs }) ?? []);
+  const trusted = notes.filter(
+    (note) => note === own || note.isMember || (note.principal !== undefined && note.principal === asker.principal),
+  );
+  const unsaved = trusted.flatMap((note) => unsavedOffsetOf(note, commit, { nowMs: table.nowMs, retentionMs }) ?? []);
+  // A running member isn't told the answer, so its next Fetch must still be sent back.
+  const undone = isRunning ? undefined : undoneResetOf(trusted, commit ?? -1, log?.start ?? 0);
+  if (undone !== undefined) unsaved.push(undone.offset);
+  // A program that starts again at its commit gets the error again, if it needs to. A monitor changes nothing.
+  const isReplaced = (note: StartNote): boolean =>
+    !isRunning && (fetch.asker.isMember || note.connection === undefined || (note === own && !own.isMember));
+  if (undone === undefined) forgetResets(table, trusted.filter(isReplaced));
+  const overtaken = undone ?? (own && !isReplaced(own) ? own.overtaken : undefined);
   const offset = unsaved.length > 0 ? Math.min(...unsaved) : (commit ?? inheritedOffsetOf(table, asker, asked));
   const began = notes.find((note) => note.began !== undefined)?.began;
   const due = own !== undefined && isDue(own, table.nowMs) ? own.due : undefined;
-  const fresh = { ...asker, topic, partition, askedAtMs: table.nowMs, due, offset };
+  const isBelowLog = (offset ?? Infinity) < (log?.start ?? 0);
+  const fresh = { ...asker, topic, partition, askedAtMs: table.nowMs, due, offset, overtaken, isBelowLog };
   if (commit !== undefined && offset === commit) {
     if (asker.isMember) removeFormerNotes(table, fresh);
-    const isKnown = own?.basis === 'commit' && own.connection === asker.connection;
+    const isRecent = isRunning || (own?.offset === commit && table.nowMs < own.askedAtMs + START_MS / 2);
+    const isKnown = own?.basis === 'commit' && own.connection === asker.connection && isRecent;
     // A commit is at least as young as the one that it has replaced.
     const youngAsMs = own?.savedAtMs ?? 0;
     // Only a commit that has stood still for a while is safe to renew from another member's connection.
     const savedAtMs = asked.mayBeOthers && own?.offset !== commit ? table.nowMs : youngAsMs;
-    if (!isKnown && (asker.needsRenewal || notes.length > 0))
-      table.put({ ...fresh, basis: 'commit', savedAtMs, began });
+    if (!isKnown) table.put({ ...fresh, basis: 'commit', savedAtMs, began, committingUntilMs: own?.committingUntilMs });
   } else if (own !== undefined && own.savedAtMs === undefined && (isRunning || (due && goesOn(own, offset)))) {
-    table.put({ ...own, ...asker, isShared: own.isShared, due });
+    table.put({ ...own, ...asker, isShared: own.isShared, due, overtaken });
   } else if (offset !== undefined) {
     const unsavedAtMs = unsaved.length > 0 ? table.nowMs : undefined;
     table.put({ ...fresh, basis: 'answer', unsavedAtMs, began: commit === undefined ? undefined : began });
   } else {
     const basis = isRunning ? 'running' : 'fetch';
-    table.put({ ...fresh, basis, hasRivals: asked.isEarly === true, log, lookups: own?.lookups, due: undefined });
+    const earlier = own !== undefined && awaitsStart(own) ? own.unseenFromMs : undefined;
+    const unseenFromMs = fetch.hasGrace ? (earlier ?? table.nowMs + GRACE_START_MS) : undefined;
+    const hasRivals = asked.isEarly === true;
+    table.put({ ...fresh, basis, hasRivals, log, lookups: own?.lookups, due: undefined, unseenFromMs });
   }
   return offset;
+}
+
+function forgetResets(table: NoteTable, notes: readonly StartNote[]): void {
+  for (const note of notes) if (note.overtaken !== undefined) table.put({ ...note, overtaken: undefined });
+}
+
+function recoveryOf(notes: readonly StartNote[], nowMs: number): StartNote['overtaken'] {
+  return notes.find((note) => isRecovering(note, nowMs))?.overtaken;
 }
 
 /**
@@ -154,14 +182,18 @@ export function noteLookups(client: NotedClient, connection: string, lookups: re
   return {
     wanted: wantedOf(client, lookups),
     run: (table) =>
-      lookups.map(({ topic, partition, logStart }) => {
-        const notes = table.ofClient(client, topic, partition).filter(awaitsStart);
+      lookups.map(({ topic, partition, logStart, end = -1 }) => {
+        const all = table.ofClient(client, topic, partition);
+        const after = all.map((note) => withAnswer(note, end, table.nowMs));
+        for (const [at, note] of after.entries()) if (note !== all[at]) table.put(note);
+        const notes = all.filter(awaitsStart);
         for (const note of notes) {
           const { [connection]: own, ...others } = note.lookups ?? {};
           if (own === logStart || Object.keys(others).length >= LOOKUPS_PER_NOTE) continue;
           table.put({ ...note, lookups: logStart === undefined ? others : { ...others, [connection]: logStart } });
         }
-        return { awaitsStart: notes.length > 0, resumeOffset: resumeOffsetOf(table, client, topic, partition) };
+        const resumeOffset = resumeOffsetOf(table, client, topic, partition);
+        return { awaitsStart: notes.length > 0, resumeOffset, overtaken: recoveryOf(after, table.nowMs) };
       }),
   };
 }
@@ -181,15 +213,53 @@ export function noteFetches(
         for (const note of closed.sort((a, b) => b.askedAtMs - a.askedAtMs).slice(CLOSED_NOTES_MAX)) table.remove(note);
         const notes = table.ofClient(client, fetch.topic, fetch.partition);
         const unstarted = notes.filter(awaitsStart).length;
-        const after = notes.map((note) => afterFetch(note, fetch, unstarted, { nowMs, retentionMs }));
+        const after = notes.map((note) =>
+          afterFetch(withRecovery(note, fetch, notes.length === 1, nowMs), fetch, unstarted, { nowMs, retentionMs }),
+        );
         for (const [at, note] of after.entries()) if (note !== notes[at]) table.put(note);
         return {
           due: after.filter((note) => isDue(note, nowMs)).map(noteKeyOf),
           isUnsaved: after.some(
             (note) => note.isMember && note.savedAtMs === undefined && nowMs < note.askedAtMs + RECHECKED_MS,
           ),
+          overtaken: recoveryOf(after, nowMs),
         };
       }),
+  };
+}
+
+/** For partitions that have had a match since the last check. The program's commit is then no older than that check. */
+export function noteMatches(client: NotedClient, read: readonly Partition[], renewMs: number): NoteStep<void> {
+  return {
+    wanted: wantedOf(client, read),
+    run(table) {
+      const savedAtMs = table.nowMs - renewMs;
+      for (const note of read.flatMap(({ topic, partition }) => table.ofClient(client, topic, partition)))
+        if (note.needsRenewal && (note.savedAtMs ?? Infinity) < savedAtMs) table.put({ ...note, savedAtMs });
+    },
+  };
+}
+
+/**
+ * For a commit on a connection that Winnow doesn't borrow, such as a transaction's. Keeps Winnow from committing for
+ * half the time between two checks. Returns the keys of the notes whose commits are already on their way.
+ */
+export function noteCommitting(
+  groupDigest: string,
+  committed: readonly Partition[],
+  retentionMs: number | undefined,
+): NoteStep<string[]> {
+  return {
+    wanted: committed.map(({ topic }) => ({ groupDigest, topic })),
+    run: (table) =>
+      committed
+        .flatMap(({ topic, partition }) => table.ofGroup(groupDigest, topic, partition))
+        .filter((note) => note.offset !== undefined && note.overtaken === undefined)
+        .flatMap((note) => {
+          const due = note.due?.attempt === undefined ? undefined : note.due;
+          table.put({ ...note, due, committingUntilMs: table.nowMs + renewMsOf(retentionMs) / 2 });
+          return due === undefined ? [] : noteKeyOf(note);
+        }),
   };
 }
 
@@ -230,8 +300,13 @@ export function noteOutcomes(
         if (note === undefined || note.due?.attempt !== due!.attempt) continue;
         const outcome = outcomes[at]!;
         if (outcome.is === 'saved') removeFormerNotes(table, note);
-        if (outcome.is === 'needless') table.remove(note);
-        else table.put(afterCommit({ ...note, ...membership }, outcome, table.nowMs));
+        const after =
+          outcome.is === 'needless' ? undefined : afterCommit({ ...note, ...membership }, outcome, table.nowMs);
+        // Another member may have begun the reset that this one has ended.
+        if (note.overtaken && after && !after.overtaken)
+          forgetResets(table, table.ofGroup(groupDigest, topic, partition));
+        if (after === undefined) table.remove(note);
+        else table.put(after);
       }
     },
   };
@@ -249,7 +324,8 @@ export function noteClose(
           if (note.connection !== connection) continue;
           const closed = afterClose({ ...note, isMember: note.isMember || isMember }, hasLeft, table.nowMs);
           // The client has asked for a commit, and has left without a Fetch. It was a tool with a common client id.
-          if (hasLeft && closed.isShared && closed.savedAtMs === 0 && isRenewedByWinnow(closed)) table.remove(note);
+          if (hasLeft && closed.isShared && closed.savedAtMs === 0 && !closed.overtaken && isRenewedByWinnow(closed))
+            table.remove(note);
           else table.put(closed);
         }
       }

@@ -16,9 +16,7 @@ import { planCommits, writeCommits } from './group-commits.js';
 import { type Member, nonMemberOf } from './membership.js';
 
 /** What the background work needs of `group-keeper.ts`. */
-export interface Keeper {
-  readonly retentionMs: number | undefined;
-  readonly due: DueCommits;
+interface Keeper {
   readonly options: { readonly admin: Pick<TopicAdmin, 'offsetsOf'>; readonly onFault: (fault: unknown) => void };
   run<Result>(step: NoteStep<Result>): Promise<Result | undefined>;
   noteOutcome(note: StartNote, outcome: CommitOutcome): void;
@@ -60,18 +58,16 @@ export class DueCommits {
     if (!wasBusy && this.#state === 'idle') this.#schedule();
   }
 
-  has(id: string | undefined): boolean {
-    return id !== undefined && this.#connections.has(id);
-  }
-
   remove(id: string): void {
     this.#connections.delete(id);
   }
 
-  /** Calls `end` once none of these notes is due any more. */
-  wait(keys: readonly string[], end: () => void): void {
+  /** Resolves once none of these notes is due any more. */
+  wait(keys: readonly string[]): Promise<void> {
+    const { promise, resolve: end } = Promise.withResolvers<void>();
     this.#waits.add({ keys, end });
     this.#poll();
+    return promise;
   }
 
   close(): void {

@@ -6,12 +6,12 @@
  * PERF: a Fetch that just continues reading costs one map lookup for each partition.
  */
 import { randomUUID } from 'node:crypto';
-import type { NotedClient } from '../../../server/catalog/groups/start-note.js';
+import type { NotedClient, NotedFetch } from '../../../server/catalog/groups/start-note.js';
 import { renewMsOf } from '../../../server/catalog/groups/start-rules.js';
-import { type Lookup, noteFetches, noteLookups } from '../../../server/catalog/groups/start-steps.js';
+import { type Lookup, noteFetches, noteLookups, noteMatches } from '../../../server/catalog/groups/start-steps.js';
 import type { Clock } from '../../../core/clock.js';
 import { REQUEST_ITEMS_MAX } from '../../../core/limits/broker-limits.js';
-import { REPLY_HELD_MS_MAX, SECOND_CHECK_MS } from '../../../core/limits/start-limits.js';
+import { GRACE_START_MS, REPLY_HELD_MS_MAX, SECOND_CHECK_MS } from '../../../core/limits/start-limits.js';
 import { KAFKA_ERRORS } from '../../../connectors/kafka/protocol/error-codes.js';
 import { FETCH_TOPIC_IDS_FROM } from '../../../connectors/kafka/protocol/messages.js';
 import { tryRequest } from '../../../connectors/remote/retries.js';
@@ -44,9 +44,10 @@ export interface ListedOffset {
 interface Reading {
   readonly topic: string;
   readonly partition: number;
-  /** True until the catalog knows of a first Fetch. `firstOffset` is that Fetch's, if the partition has gone on anyway. */
+  /** True until the catalog knows of a first Fetch. `isUnseen` if `catalog.grace` lets the partition go on anyway. */
   isFirst: boolean;
-  firstOffset?: number | undefined;
+  isUnseen?: boolean;
+  firstAtMs?: number;
   /** When the catalog is next told about the partition, unless it has had a match by then. */
   checkAtMs: number;
   hasMatch: boolean;
@@ -55,6 +56,8 @@ interface Reading {
   /** The last answer to a ListOffsets for anything but the log's start. */
   listedEnd?: number;
   overtaken?: Overtaken | undefined;
+  /** What the catalog must be told of `overtaken` before the partition goes on. */
+  recovery?: NotedFetch['recovery'];
 }
 
 const NONE_HELD: ReadonlySet<string> = new Set();
@@ -83,8 +86,8 @@ export class FetchSide implements FollowsFetches {
       if (!this.mayBeFiltered(topic)) continue;
       for (const asked of named.partitions as readonly RequestedPartition[]) {
         const reading = this.#readingOf(topic, asked.index);
-        if (reading.overtaken?.staysOutOfRange(asked) === false) reading.overtaken = undefined;
-        if (reading.held === undefined && nowMs < reading.checkAtMs) continue;
+        followReset(reading, asked);
+        if (reading.held === undefined && reading.recovery === undefined && nowMs < reading.checkAtMs) continue;
         (unsure ??= new Map()).set(asked, reading);
       }
     }
@@ -103,7 +106,11 @@ export class FetchSide implements FollowsFetches {
         if (reading === undefined) continue;
         if (!isOutOfRange) reading.hasMatch = true;
         else if (reading.overtaken !== undefined) reading.overtaken.noteError();
-        else if (this.#recovers(call, reading.topic)) reading.overtaken = new Overtaken(Number(offset));
+        else if (this.#recovers(call, reading.topic)) {
+          // The next Fetch gets the error, once the catalog knows of it.
+          Object.assign(reading, { overtaken: new Overtaken({ offset: Number(offset) }), recovery: 'begins' });
+          Object.assign(reply[at]!.partitions[place]!, { error: KAFKA_ERRORS.none });
+        }
       }
     }
   }
@@ -119,15 +126,21 @@ export class FetchSide implements FollowsFetches {
       const reading = readings[at]!;
       if (timeMs !== LOG_START) reading.listedEnd = offset;
       const isStart = reading.isFirst && reading.listedEnd === undefined;
-      return { topic, partition: index, logStart: isStart ? offset : undefined };
+      return {
+        topic,
+        partition: index,
+        logStart: isStart ? offset : undefined,
+        end: timeMs === LOG_START ? undefined : offset,
+      };
     });
     const found = await keeper.run(noteLookups(this.#noted, this.#id, lookups));
-    if (found === undefined && !keeper.isInGrace) return undefined;
+    if (found === undefined && (!keeper.isInGrace || readings.some(({ overtaken }) => overtaken))) return undefined;
     return listed.map(({ timeMs, offset }, at) => {
       const reading = readings[at]!;
       // A connection can outlive a group's commit, or go on to read for another group.
       if (found?.[at]!.awaitsStart && !reading.isFirst) Object.assign(reading, { isFirst: true, checkAtMs: 0 });
       if (timeMs === LOG_START) return undefined;
+      if (found?.[at]!.overtaken) reading.overtaken ??= new Overtaken(found[at].overtaken);
       return reading.overtaken?.noteAnswer(offset) ?? (timeMs === LOG_END ? found?.[at]!.resumeOffset : undefined);
     });
   }
@@ -149,27 +162,27 @@ export class FetchSide implements FollowsFetches {
     // Without a principal, a client id is all that links a Fetch to a group. So a client without rights must not count.
     const topics = client.principal === undefined ? [...new Set([...unsure.values()].map(({ topic }) => topic))] : [];
     const rights = topics.length > 0 ? await call.mayRead(topics) : undefined;
-    const checked = new Map<Reading, number>();
+    const [checked, renewMs] = [new Map<Reading, number>(), renewMsOf(keeper.retentionMs)];
+    const matched: Reading[] = [];
     for (const [asked, reading] of unsure) {
       if (reading.held !== undefined) continue;
       const needsNoCheck =
         (isUnfiltered && keeper.viewNamed(reading.topic) === undefined) || rights?.get(reading.topic) === 'denied';
-      if (needsNoCheck || (reading.hasMatch && !reading.isFirst))
-        reading.checkAtMs = clock.nowMs() + renewMsOf(keeper.retentionMs);
-      else
-        checked.set(
-          reading,
-          reading.firstOffset ?? Math.max(Math.min(Number(asked.offset), Number.MAX_SAFE_INTEGER), 0),
-        );
+      const isBusy = reading.hasMatch && !reading.isFirst && reading.recovery === undefined;
+      if (isBusy) matched.push(reading);
+      if (needsNoCheck || isBusy) Object.assign(reading, { checkAtMs: clock.nowMs() + renewMs, recovery: undefined });
+      else checked.set(reading, Math.max(Math.min(Number(asked.offset), Number.MAX_SAFE_INTEGER), 0));
       reading.hasMatch = false;
     }
+    if (matched.length > 0) keeper.run(noteMatches(this.#noted, matched, renewMs)).catch(keeper.options.onFault);
     if (checked.size > 0) this.#check(checked);
     const waits = [...unsure.values()].flatMap(({ held }) => held ?? []);
     // A partition that was held before doesn't delay the others again.
     if (waits.length > 0 && (checked.size > 0 || waits.length === request.partitions.length))
       await lendDuring(tryRequest(AbortSignal.timeout(REPLY_HELD_MS_MAX), () => Promise.all(waits)));
-    const isHeld = ({ held, isFirst, firstOffset, checkAtMs }: Reading): boolean =>
-      held !== undefined || (isFirst && firstOffset === undefined && checkAtMs === 0);
+    for (const [asked, reading] of unsure) followReset(reading, asked);
+    const isHeld = ({ held, recovery, isFirst, isUnseen, checkAtMs }: Reading): boolean =>
+      held !== undefined || recovery !== undefined || (isFirst && !isUnseen && checkAtMs === 0);
     this.held = new Set([...unsure].flatMap(([asked, reading]) => (isHeld(reading) ? keyOf(asked) : [])));
   }
 
@@ -177,8 +190,8 @@ export class FetchSide implements FollowsFetches {
   #check(offsets: ReadonlyMap<Reading, number>): void {
     const { keeper, clock } = this.#options;
     const { retentionMs } = keeper;
-    const fetches = Array.from(offsets, ([{ topic, partition, isFirst, listedEnd }, offset]) => {
-      return { topic, partition, isFirst, isListed: offset === listedEnd, offset, connection: this.#id };
+    const fetches = Array.from(offsets, ([{ topic, partition, isFirst, listedEnd, recovery }, offset]) => {
+      return { topic, partition, isFirst, isListed: offset === listedEnd, offset, connection: this.#id, recovery };
     });
     const noting = keeper.run(noteFetches(this.#noted, fetches, retentionMs)).catch(keeper.options.onFault);
     for (const [at, [reading, offset]] of [...offsets].entries()) {
@@ -186,14 +199,18 @@ export class FetchSide implements FollowsFetches {
         const found = (await noting)?.[at];
         if (found === undefined) {
           // During `catalog.grace`, only a client that has just reset to the end can be known to need a commit.
-          if (reading.isFirst && keeper.isInGrace && offset !== reading.listedEnd) reading.firstOffset = offset;
+          reading.firstAtMs ??= clock.nowMs();
+          const hasWaited = clock.nowMs() >= reading.firstAtMs + GRACE_START_MS;
+          reading.isUnseen ||= hasWaited && keeper.isInGrace && offset !== reading.listedEnd;
           return;
         }
         reading.checkAtMs =
           clock.nowMs() +
           Math.min(renewMsOf(retentionMs), reading.isFirst || found.isUnsaved ? SECOND_CHECK_MS : Infinity);
-        [reading.isFirst, reading.firstOffset] = [false, undefined];
-        if (found.due.length > 0) await new Promise<void>((resolve) => keeper.due.wait(found.due, resolve));
+        if (found.overtaken && reading.isFirst) reading.overtaken ??= new Overtaken(found.overtaken);
+        if (reading.recovery === fetches[at]!.recovery) reading.recovery = undefined;
+        Object.assign(reading, { isFirst: false, isUnseen: false, firstAtMs: undefined });
+        if (found.due.length > 0) await keeper.due.wait(found.due);
       };
       reading.held = wait().then(() => (reading.held = undefined));
     }
@@ -211,6 +228,11 @@ export class FetchSide implements FollowsFetches {
     this.#readings.set(topic, (this.#readings.get(topic) ?? new Map<number, Reading>()).set(partition, reading));
     return reading;
   }
+}
+
+function followReset(reading: Reading, asked: RequestedPartition): void {
+  if (reading.overtaken?.staysOutOfRange(asked) === false)
+    Object.assign(reading, { overtaken: undefined, recovery: 'ends' });
 }
 
 /** A marker comes after all matches. It is a control batch (bit 5 of byte 22), or only a batch's header of 61 bytes. */

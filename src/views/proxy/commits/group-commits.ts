@@ -1,9 +1,11 @@
 /**
  * Reads and writes a group's commits at its coordinator.
  *
- * Invariant: a commit is written only right after a read has shown that it replaces none of the program's own. The
- * only exception is a renewal, which writes that commit again unchanged.
+ * Invariant: a commit is written only right after a read has shown that it replaces none of the program's own. There
+ * are two exceptions. A renewal writes that commit again unchanged. And a commit of the position to which Winnow's
+ * OFFSET_OUT_OF_RANGE has sent the client is taken back (`overtaken-notes.ts`).
  */
+import { isCommitOfReset } from '../../../server/catalog/groups/overtaken-notes.js';
 import type { StartNote } from '../../../server/catalog/groups/start-note.js';
 import type { CommitOutcome } from '../../../server/catalog/groups/start-rules.js';
 import { type SendRequest, withVersions } from '../../../connectors/kafka/client/requests.js';
@@ -71,7 +73,8 @@ function planCommit(note: StartNote, stored: FoundCommit | undefined, hasCommitt
   const own = { ...stored, offset: BigInt(note.offset!), leaderEpoch: -1, metadata: metadataOf(stored) };
   // With Winnow's own principal, a Fetch of another program could bring back a group that somebody has deleted.
   if (commit === undefined) return note.connection === undefined ? { is: 'refused' } : own;
-  if (isRenewal && commit === note.offset) return { ...stored, isRenewal };
+  if (isCommitOfReset(note, commit)) return { ...own, offset: BigInt(note.overtaken!.offset) };
+  if (isRenewal && commit === note.offset && note.savedAtMs !== undefined) return { ...stored, isRenewal };
   const isWinnows = commit === note.began && !stored.metadata && !hasCommitted;
   const isLowered = !isRenewal && isWinnows && note.offset! < commit;
   return isLowered ? own : { is: 'found', offset: commit };

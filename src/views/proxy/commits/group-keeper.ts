@@ -33,7 +33,6 @@ import type { Policies } from '../../../server/run/groups/policies.js';
 import type { TopicAdmin } from '../../topics/topic-admin.js';
 import type { FilteringOptions } from '../fetch-options.js';
 import { DueCommits } from './due-commits.js';
-import { LateNotes } from './late-notes.js';
 import type { Member } from './membership.js';
 
 export interface KeeperOptions extends Pick<FilteringOptions, 'rangesOf' | 'grace' | 'onFault'> {
@@ -61,7 +60,6 @@ const MISSING_ACLS_SHOWN = 64;
 export class GroupKeeper {
   readonly options: KeeperOptions;
   readonly due: DueCommits = new DueCommits(this);
-  readonly late: LateNotes = new LateNotes(this);
   /** The members on this replica, by client and group, then by connection. franz-go joins on a connection of its own. */
   readonly members = new Map<string, Map<string, Member>>();
   readonly #running = new Set<Promise<unknown>>();
@@ -161,7 +159,6 @@ export class GroupKeeper {
   /** Resolves once the catalog knows which connections have closed. */
   async close(): Promise<void> {
     this.due.close();
-    this.late.close();
     await tryRequest(AbortSignal.timeout(REPLY_HELD_MS_MAX), () => Promise.allSettled(this.#running));
   }
 

@@ -5,20 +5,28 @@
 import { randomUUID } from 'node:crypto';
 import { type Asker, type NotedClient, ownerOf, type StartNote } from '../../../server/catalog/groups/start-note.js';
 import { renewMsOf } from '../../../server/catalog/groups/start-rules.js';
-import { type AskedPartition, noteClose, noteOffsetFetch } from '../../../server/catalog/groups/start-steps.js';
+import {
+  type AskedPartition,
+  noteClose,
+  noteCommitting,
+  noteOffsetFetch,
+} from '../../../server/catalog/groups/start-steps.js';
 import { isDefaultClientId } from '../../../config/client-ids.js';
 import type { Clock } from '../../../core/clock.js';
-import { GROUPS_PER_CONNECTION_MAX, UNFILTERED_TOPICS_MAX } from '../../../core/limits/start-limits.js';
+import { REQUEST_ITEMS_MAX } from '../../../core/limits/broker-limits.js';
+import { COMMIT_DUE_MS, GROUPS_PER_CONNECTION_MAX, UNFILTERED_TOPICS_MAX } from '../../../core/limits/start-limits.js';
+import { RecentlyUsed } from '../../../core/recently-used.js';
 import { describeGroups } from '../../../connectors/kafka/client/group-members.js';
 import { type SendRequest, VERSIONS, type Versions } from '../../../connectors/kafka/client/requests.js';
 import { commitOf } from '../../../connectors/kafka/floor.js';
 import type { ApiName } from '../../../connectors/kafka/protocol/apis.js';
-import { OFFSET_COMMIT } from '../../../connectors/kafka/protocol/commit-messages.js';
+import { OFFSET_COMMIT, TXN_OFFSET_COMMIT } from '../../../connectors/kafka/protocol/commit-messages.js';
 import { KAFKA_ERRORS } from '../../../connectors/kafka/protocol/error-codes.js';
 import { ifReadable } from '../../../connectors/kafka/protocol/message-reader.js';
+import { tryRequest } from '../../../connectors/remote/retries.js';
 import { keyOf } from '../fetch-messages.js';
-import { memberGroup, type Request } from '../request.js';
-import type { ViewCall } from '../views/bases.js';
+import type { HandledCall } from '../handled-call.js';
+import type { Request } from '../request.js';
 import type { GroupConnection } from './due-commits.js';
 import { type FoundCommit, readCommits } from './group-commits.js';
 import { type ClientOfConnection, type GroupKeeper, TOPIC_NAME } from './group-keeper.js';
@@ -32,6 +40,8 @@ export interface GroupSideOptions {
   readonly clock: Clock;
   readonly client: ClientOfConnection;
   readonly ask: SendAsClient;
+  /** Resolves once the broker has answered the client's connection, so that its login counts. */
+  confirmLogin(): Promise<unknown>;
   /** Runs `work` while no request of the client is at the broker. */
   whenIdle<Result>(work: () => Promise<Result>): Promise<Result>;
 }
@@ -55,6 +65,8 @@ export class GroupSide implements GroupConnection {
   readonly #id = randomUUID();
   readonly #noted: NotedClient;
   readonly #groups = new Map<string, Named>();
+  /** By partition and group: until when the catalog knows that this connection commits there. */
+  readonly #announced = new RecentlyUsed<number>(REQUEST_ITEMS_MAX, Infinity);
   #readsMembership: ReadsMembership | undefined;
   #versions: Versions | undefined;
   #isClosed = false;
@@ -90,18 +102,31 @@ export class GroupSide implements GroupConnection {
     return began !== undefined && this.#groups.get(group)?.commits.get(keyOf({ topic, index: partition })) === began;
   }
 
-  noteOffsetCommit(call: ViewCall): void {
-    const { request } = call;
-    const commits = this.#groups.get(memberGroup(request)[0]!)?.commits;
-    const sent = commits?.size
-      ? ifReadable(() => OFFSET_COMMIT.request.read(request.body, request.version))
-      : undefined;
-    for (const { name, id, partitions } of sent?.topics ?? []) {
-      for (const { index, offset } of partitions) {
-        const key = keyOf({ topic: name || (call.topicNamed(id) ?? ''), index });
-        if (commits!.has(key)) commits!.set(key, Number(offset));
-      }
-    }
+  /** Holds an OffsetCommit or TxnOffsetCommit until no commit of Winnow's on another connection can overwrite it. */
+  async noteOffsetCommit(call: HandledCall): Promise<void> {
+    const { keeper, clock } = this.options;
+    const { name: api, body, version } = call.request;
+    const isPlain = api === 'OffsetCommit';
+    const sent = ifReadable(() => (isPlain ? OFFSET_COMMIT : TXN_OFFSET_COMMIT).request.read(body, version));
+    if (sent === undefined) return;
+    await call.learnTopics(sent.topics.map(({ id }) => id));
+    const commits = isPlain ? this.#groups.get(sent.group)?.commits : undefined;
+    const unannounced = sent.topics.flatMap(({ name, id, partitions }) => {
+      const topic = name || (call.topicNamed(id) ?? '');
+      return (this.isFiltered(topic, sent.group) ? partitions : []).flatMap(({ index, offset }) => {
+        const key = keyOf({ topic, index });
+        if (commits?.has(key)) commits.set(key, Number(offset));
+        if (commits?.has(key) || clock.nowMs() < (this.#announced.get(`${key} ${sent.group}`) ?? 0)) return [];
+        this.#announced.set(`${key} ${sent.group}`, clock.nowMs() + renewMsOf(keeper.retentionMs) / 4, 0);
+        return { topic, partition: index };
+      });
+    });
+    if (unannounced.length === 0) return;
+    await this.options.confirmLogin();
+    await tryRequest(AbortSignal.timeout(COMMIT_DUE_MS), async () => {
+      const due = await keeper.run(noteCommitting(keeper.digest(sent.group), unannounced, keeper.retentionMs));
+      if (due?.length) await keeper.due.wait(due);
+    });
   }
 
   noteRequest(request: Request): void {
@@ -162,18 +187,15 @@ export class GroupSide implements GroupConnection {
       needsRenewal: member?.protocol !== 'classic',
       isShared: isDefaultClientId(client.clientId),
     };
-    if (asker.needsRenewal || partitions.some(({ stored }) => commitOf(stored) === undefined)) {
-      for (const { topic } of partitions) named.noted.add(topic);
-      keeper.due.add(this.#id, this);
-    }
+    keeper.due.add(this.#id, this);
     for (const { topic, partition: index, stored } of partitions) {
+      named.noted.add(topic);
       const key = keyOf({ topic, index });
       named.commits.set(key, commitOf(stored) === undefined ? undefined : named.commits.get(key));
     }
     const { retentionMs } = keeper;
-    const hasJoined = named.hasBeenMember;
-    const offsets = await keeper.run(noteOffsetFetch({ asker, partitions, isRunning, hasJoined, retentionMs }));
-    if (!asker.isMember) keeper.late.update(asker, partitions, offsets !== undefined);
+    const known = { isRunning, hasJoined: named.hasBeenMember, hasGrace: keeper.options.grace !== undefined };
+    const offsets = await keeper.run(noteOffsetFetch({ asker, partitions, ...known, retentionMs }));
     // A review also mends a note that a restore has removed, or that lost its connection in an outage.
     named.reviewAtMs = offsets === undefined ? 0 : clock.nowMs() + renewMsOf(retentionMs);
     return offsets;

@@ -102,13 +102,12 @@ async function answerConsumer(
   for (const [topic, { partitions }] of topics) {
     if (!side.isFiltered(topic, group)) continue;
     const commits = partitions.decode().filter(({ error, index }) => error === KAFKA_ERRORS.none && index >= 0);
-    const lacking = commits.filter((stored) => commitOf(stored) === undefined);
-    const bare = lacking.filter((stored) => floorOf(stored) === undefined);
+    const bare = commits.filter((stored) => commitOf(stored) === undefined && floorOf(stored) === undefined);
     const view = keeper.viewNamed(topic);
     // A group that asks for the source topic too reads both, and isn't switching.
     const maySwitch = view !== undefined && !topics.has(view.topic) && bare.length > 0;
     const [logs, sources] = await Promise.all([
-      commits.length > 0 && (isRaised || lacking.length > 0) ? rangesOf(call, side, topic) : [],
+      commits.length > 0 ? rangesOf(call, side, topic) : [],
       maySwitch ? findSourceCommits(side, group, view, bare) : undefined,
     ]);
     for (const stored of logs === undefined ? [] : commits) {
@@ -122,14 +121,12 @@ async function answerConsumer(
   }
   if (asked.length === 0) return undefined;
   const late = AbortSignal.timeout(REPLY_HELD_MS_MAX);
-  const offsets =
-    (await tryRequest(late, () => side.noteCommits(group, asked))) ??
-    asked.map(({ stored }) => {
-      const commit = commitOf(stored);
-      if (commit === undefined)
-        throw new Unanswered("it has no commit, and the catalog hasn't taken note of its start");
-      return commit;
-    });
+  const noted = await tryRequest(late, () => side.noteCommits(group, asked));
+  const offsets = noted ?? asked.map(({ stored }) => commitOf(stored));
+  // A member with a usable commit may read, because its next heartbeat makes the note. With `assign()` nothing would.
+  const isUsable = ({ log }: AskedPartition, at: number): boolean => (offsets[at] ?? -1) >= (log?.start ?? 0);
+  if (noted === undefined && !(side.memberOf(group) && asked.every(isUsable)))
+    throw new Unanswered("the catalog hasn't taken note of its start");
   const answers = new Map<string, number>();
   for (const [at, { topic, partition, stored, log }] of asked.entries()) {
     const offset = offsets[at];

@@ -6,15 +6,18 @@
  * first answer is the true one. If the client then fetches there, it has reset: it gets the error again, and its next
  * ListOffsets gets the old offset, which `list-offsets.ts` raises to the log's start.
  */
+import type { OvertakenNote } from '../../../server/catalog/groups/start-note.js';
+
 export class Overtaken {
   readonly #offset: number;
-  /** The lowest and the highest answer. A program may ask for the end between the reset and its Fetch. */
-  #answers: readonly [number, number] = [Infinity, -Infinity];
+  /** The lowest answer. A program may ask for the end between the reset and its Fetch. */
+  #resetTo: number;
   #stage: 'refused' | 'sent back' | 'refused again' = 'refused';
 
-  /** `offset` is that of the Fetch which was out of range. */
-  constructor(offset: number) {
+  /** `offset` is that of the Fetch which was out of range. A note may know of a reset on an earlier connection. */
+  constructor({ offset, answers }: Pick<OvertakenNote, 'offset' | 'answers'>) {
     this.#offset = offset;
+    this.#resetTo = answers?.[0] ?? Infinity;
   }
 
   noteError(): void {
@@ -23,14 +26,13 @@ export class Overtaken {
 
   /** Call it for a ListOffsets by time or for the end. Returns the offset that replaces the broker's answer. */
   noteAnswer(answer: number): number | undefined {
-    this.#answers = [Math.min(this.#answers[0], answer), Math.max(this.#answers[1], answer)];
+    this.#resetTo = Math.min(this.#resetTo, answer);
     return this.#stage === 'refused again' ? this.#offset : undefined;
   }
 
   /** Sets a Fetch that has just jumped ahead back to the old offset. Returns false once the client is elsewhere. */
   staysOutOfRange(asked: { offset: bigint }): boolean {
-    const [offset, [lowest, highest]] = [Number(asked.offset), this.#answers];
-    if (this.#stage !== 'refused again' && offset >= lowest && offset <= highest && this.#offset < offset) {
+    if (this.#stage !== 'refused again' && asked.offset >= this.#resetTo && this.#offset < this.#resetTo) {
       this.#stage = 'sent back';
       asked.offset = BigInt(this.#offset);
     }

@@ -1,6 +1,6 @@
 /** A program may ask for commits without reading, or read more than one topic. Neither may move a group. */
 import { describe, expect, it } from 'vitest';
-import { NEW_PARTITIONS_MAX } from '../../../../src/core/limits/start-limits.js';
+import { NEW_PARTITIONS_MAX, SECOND_CHECK_MS } from '../../../../src/core/limits/start-limits.js';
 import { KAFKA_ERRORS } from '../../../../src/connectors/kafka/protocol/error-codes.js';
 import { EARLIEST } from './program.js';
 import {
@@ -12,6 +12,7 @@ import {
   hurried,
   notes,
   run,
+  skipTime,
   store,
   useStage,
   view,
@@ -67,6 +68,14 @@ describe('a new group whose commits were only asked for keeps its history', () =
     await run({ ...DEFAULT_ID, group: 'asked' }).committed();
     await hurried(run(DEFAULT_ID).start());
     expect(commitOf()).toEqual(at(10));
+    expect(await run({ ...DEFAULT_ID, group: 'asked' }).start(EARLIEST)).toBe(0);
+  });
+
+  it('if a program without a group starts at the end some time later', async () => {
+    await run({ ...DEFAULT_ID, group: 'asked' }).committed();
+    skipTime(SECOND_CHECK_MS);
+    const stranger = run(DEFAULT_ID);
+    await stranger.fetch((await stranger.end()) as number);
     expect(await run({ ...DEFAULT_ID, group: 'asked' }).start(EARLIEST)).toBe(0);
   });
 

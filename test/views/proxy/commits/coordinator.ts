@@ -1,5 +1,5 @@
 /** Gives a mock broker a group coordinator. A test says who the members are, and the coordinator fences all others. */
-import { OFFSET_COMMIT } from '../../../../src/connectors/kafka/protocol/commit-messages.js';
+import { OFFSET_COMMIT, TXN_OFFSET_COMMIT } from '../../../../src/connectors/kafka/protocol/commit-messages.js';
 import { KAFKA_ERRORS } from '../../../../src/connectors/kafka/protocol/error-codes.js';
 import * as groups from '../../../../src/connectors/kafka/protocol/group-messages.js';
 import * as members from '../../../../src/connectors/kafka/protocol/member-messages.js';
@@ -39,8 +39,6 @@ export class Coordinator {
   commitError = 0;
   /** Runs before a commit is stored. `call` is the mock broker's. */
   beforeCommit: (key: string, commit: StoredCommit, call) => void = () => {};
-  /** Runs when a commit is read. */
-  onRead: (key: string, call) => void = () => {};
   readonly #groups = new Map<string, MockGroup>();
 
   constructor(broker) {
@@ -76,7 +74,6 @@ export class Coordinator {
         topics: (topics ?? this.#topicsOf(group)).map(({ name, partitions }) => {
           const found = partitions.map((index: number) => {
             const [key, none] = [`${group} ${name} ${index}`, { index, offset: -1n, metadata: '' }];
-            this.onRead(key, call);
             if (broker.hidden?.has(`${call.session.user} ${name}`))
               return { ...none, error: KAFKA_ERRORS.topicForbidden };
             if (asked.isStable && this.pending.has(key)) return { ...none, error: KAFKA_ERRORS.unstableCommit };
@@ -88,6 +85,7 @@ export class Coordinator {
       if (this.strangers.has(call.session.user)) return { error: KAFKA_ERRORS.groupForbidden };
       return asked.groups.length > 0 ? { groups: asked.groups.map(find) } : find(asked);
     });
+    broker.on(TXN_OFFSET_COMMIT, ({ topics }) => ({ topics }));
     broker.on(OFFSET_COMMIT, (asked, _, call) => {
       const isForbidden = this.describers.has(call.session.user);
       const error = isForbidden ? KAFKA_ERRORS.groupForbidden : this.errorFor(asked) || this.commitError;

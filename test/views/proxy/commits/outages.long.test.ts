@@ -2,7 +2,6 @@
 import { beforeAll, describe, expect, it, type MockInstance, vi } from 'vitest';
 import { CatalogGrace } from '../../../../src/server/run/groups/catalog-grace.js';
 import { KAFKA_ERRORS } from '../../../../src/connectors/kafka/protocol/error-codes.js';
-import { until } from '../relay/stage.js';
 import { EARLIEST } from './program.js';
 import {
   at,
@@ -11,15 +10,18 @@ import {
   breakWrites,
   commitOf,
   filterGroup,
-  notes,
+  freezeTime,
+  hurried,
   restart,
   run,
   startAndStop,
+  stop,
   store,
   useStage,
   written,
 } from './stage.js';
 
+const FRANZ_GO = { software: 'kgo' };
 const ASK_AGAIN = [{ offset: -1n, error: KAFKA_ERRORS.coordinatorLoading }];
 
 describe.each([
@@ -64,29 +66,26 @@ describe.each([
       expect([await program.start(), commitOf()]).toEqual([10, at(10)]);
     });
 
-    it.each(['classic', 'assign'] as const)('a returning group is told its commit (%s)', async (protocol) => {
+    it.each(['classic', 'consumer'] as const)('a returning member is told its commit (%s)', async (protocol) => {
       await startAndStop({ protocol });
       const mend = await fail();
       expect(await run({ protocol }).seek()).toBe(10);
       await mend();
     });
 
-    it('a consumer with assign() that returns is renewed once the catalog is back', async () => {
+    it('a consumer with assign() must ask again, because nothing else would make its note', async () => {
       store(at(10));
       const mend = await fail();
       const program = run({ protocol: 'assign' });
-      await program.seek();
+      expect(await program.committed()).toMatchObject(ASK_AGAIN);
       await mend();
-      await until(async () => expect(await notes()).toHaveLength(1));
-      await program.fetch(10);
-      expect(written).toEqual(['10 by app']);
+      expect([await program.start(), written]).toEqual([10, ['10 by app']]);
     });
 
     it("a tool gets a group's offsets", async () => {
       store(at(4));
       const mend = await fail();
-      const tool = run({ clientId: 'tool' });
-      expect([await tool.listed(), await tool.committed()]).toMatchObject([[[4, '']], [at(4)]]);
+      expect(await run({ clientId: 'tool' }).listed()).toEqual([[4, '']]);
       await mend();
     });
 
@@ -114,10 +113,15 @@ describe.each([
     expect(await restart()).toEqual([12]);
   });
 
-  it('a consumer with assign() and a commit reads on while the catalog takes no writes', async () => {
-    await startAndStop({ protocol: 'assign' });
+  it('a running consumer with assign() reads on and commits while the catalog takes no writes', async () => {
+    const program = run({ protocol: 'assign' });
+    await program.start();
+    await program.disconnect('coordinator', 'leader');
     breakWrites();
-    expect(await restart({ protocol: 'assign' })).toEqual([12]);
+    base.write('..a..');
+    expect(await program.read(10, 15)).toEqual([12]);
+    await program.commit(13);
+    expect(commitOf()).toEqual(at(13));
   });
 
   if (!hasGrace) return;
@@ -125,7 +129,7 @@ describe.each([
   it('a returning group gets its matches while the catalog is down', async () => {
     await startAndStop();
     const mend = await takeDown();
-    expect(await restart()).toEqual([12]);
+    expect(await hurried(restart())).toEqual([12]);
     await mend();
   });
 
@@ -133,10 +137,38 @@ describe.each([
     const program = run();
     await program.seek(EARLIEST);
     const mend = await takeDown();
-    expect(await program.fetch(0)).toEqual([]);
+    expect(await hurried(program.fetch(0))).toEqual([]);
     await mend();
     await program.fetch(10);
     expect(commitOf()).toEqual(at(0));
+  });
+
+  it.each([
+    ['restarts', (program) => stop(program).then(() => restart(FRANZ_GO))],
+    [
+      'reconnects, and then crashes',
+      (program) =>
+        program
+          .disconnect('leader')
+          .then(() => program.fetch(15))
+          .then(() => restart(FRANZ_GO)),
+    ],
+  ])('a group whose first Fetch came during the outage misses no match if it %s', async (_how, interrupt) => {
+    const program = run(FRANZ_GO);
+    await program.seek();
+    await program.disconnect('leader');
+    const mend = await takeDown();
+    expect(await program.poll(10)).toBe('held');
+    base.write('..a..');
+    expect(await hurried(program.read(10, 15))).toEqual([12]);
+    await mend();
+    expect(await interrupt(program)).toEqual([12]);
+  });
+
+  it('a group that asks twice before its first Fetch still starts by its reset policy', async () => {
+    freezeTime();
+    await run().seek();
+    expect([await run().start(), commitOf()]).toEqual([10, at(10)]);
   });
 
   it('a filtered group on the source topic waits, and then goes on at its commit', async () => {
@@ -144,7 +176,7 @@ describe.each([
     await startAndStop({}, base.name);
     const mend = await takeDown();
     const program = run({}, base.name);
-    expect([await program.seek(), await program.poll(10)]).toEqual([10, []]);
+    expect([await program.seek(), await program.poll(10)]).toEqual([10, 'held']);
     await mend();
     expect(await program.read(10, 15)).toEqual([12]);
   });

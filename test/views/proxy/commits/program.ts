@@ -1,5 +1,5 @@
 /** One run of a consumer that a test steers request by request. It has a connection to a coordinator and one to a leader. */
-import { OFFSET_COMMIT } from '../../../../src/connectors/kafka/protocol/commit-messages.js';
+import { OFFSET_COMMIT, TXN_OFFSET_COMMIT } from '../../../../src/connectors/kafka/protocol/commit-messages.js';
 import { OFFSET_FETCH_FULL } from '../../../../src/connectors/kafka/protocol/group-messages.js';
 import { SYNC_GROUP } from '../../../../src/connectors/kafka/protocol/member-messages.js';
 import * as messages from '../../../../src/connectors/kafka/protocol/messages.js';
@@ -25,7 +25,7 @@ export interface Who {
   readonly isCommitted?: boolean;
 }
 
-type Role = 'coordinator' | 'leader';
+type Role = 'coordinator' | 'leader' | 'producer';
 
 let runs = 0;
 
@@ -100,6 +100,12 @@ export class Program {
   async commit(offset: number, metadata: string | null = '', id?: string): Promise<void> {
     const topics = [{ name: this.#topic, id, partitions: [{ index: 0, offset: BigInt(offset), metadata }] }];
     await this.#ask('coordinator', OFFSET_COMMIT, id === undefined ? 8 : 10, { ...this.#identity, topics });
+  }
+
+  /** Sends TxnOffsetCommit on a connection of its own, as a producer does. */
+  async transact(offset: number, version = 5, id?: string): Promise<void> {
+    const topics = [{ name: this.#topic, id, partitions: [{ index: 0, offset: BigInt(offset) }] }];
+    await this.#ask('producer', TXN_OFFSET_COMMIT, version, { ...this.#identity, topics });
   }
 
   /** Sends ListOffsets. Returns an error as a text. */

@@ -1,6 +1,11 @@
 /** Where a group goes on after its commit has aged, its log has moved, or its program has changed. */
 import { beforeEach, describe, expect, it } from 'vitest';
-import { DEFAULT_RETENTION_MS, NOTE_OPEN_MS, START_MS } from '../../../../src/core/limits/start-limits.js';
+import {
+  DEFAULT_RETENTION_MS,
+  NOTE_OPEN_MS,
+  RENEW_MS_MAX,
+  START_MS,
+} from '../../../../src/core/limits/start-limits.js';
 import { KAFKA_ERRORS } from '../../../../src/connectors/kafka/protocol/error-codes.js';
 import { until } from '../relay/stage.js';
 import { LOGIN, only } from '../view-logs/stage.js';
@@ -210,6 +215,75 @@ describe('in a partition without matches', () => {
       await idle(program, 1);
       expect(commitOf()).toBeUndefined();
     });
+  });
+});
+
+describe.each(['consumer', 'assign'] as const)('a stopped group whose commit is gone (%s)', (protocol) => {
+  const HALF_HOUR_MS = RENEW_MS_MAX / 2;
+
+  it('misses no match if the commit has expired sooner than it would have on the source topic', async () => {
+    const program = run({ protocol });
+    await program.start();
+    skipTime(HALF_HOUR_MS);
+    await stop(program);
+    base.write('..a..');
+    skipTime(DEFAULT_RETENTION_MS - HALF_HOUR_MS / 2);
+    coordinator.commits.clear();
+    expect([await restart({ protocol }), commitOf()]).toEqual([[12], at(10)]);
+  });
+
+  it('misses none either if it had matches for hours before it stopped', async () => {
+    const program = run({ protocol });
+    await program.start();
+    for (let offset = 10; offset < 16; offset++) {
+      base.write('a');
+      await until(async () => expect(await program.fetch(offset)).toEqual([offset]));
+      await idle(program, 1, offset + 1);
+    }
+    await stop(program);
+    base.write('a');
+    skipTime(DEFAULT_RETENTION_MS - HALF_HOUR_MS);
+    coordinator.commits.clear();
+    expect(await restart({ protocol })).toContain(16);
+  });
+
+  it.each([
+    ['was deleted', RENEW_MS_MAX],
+    ['expired long ago', 2 * DEFAULT_RETENTION_MS],
+  ])('starts by its reset policy if the commit %s', async (_, stoppedMs) => {
+    await startAndStop({ protocol });
+    skipTime(stoppedMs);
+    coordinator.commits.clear();
+    expect(await run({ protocol }).seek()).toBe(15);
+  });
+});
+
+describe("another program's Fetch with the same client id", () => {
+  it.each([3, 5, 6])('renews no commit just after a TxnOffsetCommit of version %i', async (version) => {
+    const program = run({ protocol: 'consumer' });
+    await program.start();
+    const stranger = run({ group: 'other' });
+    await stranger.fetch(10);
+    skipTime(RENEW_MS_MAX);
+    await program.transact(10, version, stage.broker.topics.get(view)!.id);
+    await stranger.fetch(10);
+    expect(written).toEqual(['10 by app']);
+    await idle(stranger, 1);
+    expect(written).toEqual(['10 by app', '10 by app']);
+  });
+
+  it('sets off a renewal that a TxnOffsetCommit waits for', async () => {
+    const program = run({ protocol: 'consumer' });
+    await program.start();
+    const [reached, released] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+    stage.broker.beforeAnswer = (name) => (name === 'OffsetFetch' ? (reached.resolve(), released.promise) : undefined);
+    const renewing = idle(program, 1);
+    await reached.promise;
+    const committing = program.transact(10).then(() => [...written]);
+    await until(async () => expect(await notes()).toMatchObject([{ committingUntilMs: expect.any(Number) }]));
+    released.resolve();
+    await renewing;
+    expect(await committing).toEqual(['10 by app', '10 by app']);
   });
 });
 

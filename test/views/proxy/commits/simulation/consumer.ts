@@ -2,6 +2,7 @@
  * One run of a program that reads the view, and of its control: the same program on the source topic. The control takes
  * each step at the same moment as the program, but it gets every record, and so has something to commit far more often.
  */
+import { GRACE_START_MS } from '../../../../../src/core/limits/start-limits.js';
 import { OFFSET_COMMIT } from '../../../../../src/connectors/kafka/protocol/commit-messages.js';
 import { OFFSET_FETCH_FULL } from '../../../../../src/connectors/kafka/protocol/group-messages.js';
 import { SYNC_GROUP } from '../../../../../src/connectors/kafka/protocol/member-messages.js';
@@ -13,7 +14,7 @@ import { PARTITIONS, VIEW, type World } from './world.js';
 
 const [HEARTBEAT_MS, RETRY_MS, SESSION_MS] = [3000, 300, 10_000];
 
-type Role = 'coordinator' | 'leader' | 'offsets';
+type Role = 'coordinator' | 'leader' | 'offsets' | 'producer';
 
 /** The program in one partition that it owns. */
 interface Reading {
@@ -30,12 +31,6 @@ interface Reading {
   recovery?: Connection | undefined;
   /** The connection and the generation of an OffsetFetch that found no commit, until the first records. */
   asked?: { readonly connection: Connection; readonly generation: number } | undefined;
-  /** The connection on which it last reset. */
-  resetOn?: Connection;
-  /** True if it began without a commit during `catalog.grace`, until it has one. */
-  isUnnoted?: boolean;
-  /** With assign(): the replica that owes the catalog its note. */
-  debtor?: Replica | undefined;
   readAtMs?: number;
 }
 
@@ -126,6 +121,7 @@ export class Consumer {
     const [generation, { partitions }] = [state.generation, state.members.get(this.name)!];
     const [kind, version] = settings.protocol === 'classic' ? [SYNC_GROUP, 3] : heartbeatOf(settings.protocol);
     const isNotedNow = settings.software === 'kgo' && settings.protocol === 'classic';
+    for (const index of isNotedNow ? partitions : []) this.group.progress[index]!.askedAtMs ??= this.#world.time.nowMs;
     for (const index of isNotedNow ? partitions : [])
       if (this.#mayGetStrangersStart({ isStarting: !this.#world.coordinator.commits.has(this.group.keyOf(index)) }))
         this.#excuse(index);
@@ -140,15 +136,20 @@ export class Consumer {
   #own(partitions: readonly number[]): Reading[] {
     const lost = [...this.#readings.values()].filter(({ index }) => !partitions.includes(index));
     for (const reading of lost) {
-      const { index, recovery, debtor } = reading;
-      const isUnnoted = reading.isUnnoted || (debtor !== undefined && debtor.state !== 'serving');
+      const { index } = reading;
+      if (reading.recovery !== undefined) this.#interruptRecovery(reading);
       this.#readings.delete(index);
       this.#forgetUnsureStart(reading, true);
-      if (recovery !== undefined || this.#mayGetStrangersStart(reading) || isUnnoted) this.#excuse(index);
+      if (this.#mayGetStrangersStart(reading)) this.#excuse(index);
     }
     for (const index of partitions)
       if (!this.#readings.has(index)) this.#readings.set(index, { index, needs: 'commit', position: -1, matches: [] });
     return lost;
+  }
+
+  #interruptRecovery({ index }: Reading): void {
+    this.#world.note(this.name, 'interrupted reset', `in ${index}`);
+    if (this.group.settings.sharedId !== undefined) this.#excuse(index);
   }
 
   #mayGetStrangersStart({ isStarting = false }: Partial<Reading>): boolean {
@@ -160,6 +161,13 @@ export class Consumer {
   #forgetUnsureStart({ index, asked, needs }: Reading, isLost = false): void {
     if (asked === undefined || needs !== undefined) return;
     if (isLost || !asked.connection.isOpen) this.group.progress[index]!.start = 0;
+  }
+
+  /** With `catalog.grace`, a replica may have served a slow starter's first Fetch without the catalog. */
+  #forgetSlowStart(index: number): void {
+    const { hasGrace, time } = this.#world;
+    const progress = this.group.progress[index]!;
+    if (hasGrace && time.nowMs >= (progress.askedAtMs ?? Infinity) + GRACE_START_MS) progress.start = 0;
   }
 
   #excuse(index: number): void {
@@ -194,6 +202,7 @@ export class Consumer {
       for (const { index, matches } of ready) for (const offset of matches) this.group.progress[index]!.got.add(offset);
     };
     if (!isTransactional) finish();
+    for (const { index, recovery } of ready) this.group.progress[index]!.isResetCommitted = recovery !== undefined;
     if (partitions.length > 0 && !(await (isTransactional ? this.#transact(partitions) : this.#send(partitions))))
       return;
     finish();
@@ -216,7 +225,7 @@ export class Consumer {
   /** A transaction's commit goes through the producer's connection, which Winnow doesn't borrow. */
   async #transact(partitions: readonly { index: number; offset: bigint }[]): Promise<boolean> {
     const { coordinator, time, random } = this.#world;
-    await this.#world.delay();
+    await this.#connection('producer').announce({ ...this.#identity, topics: [{ name: VIEW, partitions }] });
     if (this.state === 'gone' || coordinator.errorFor(this.#identity) !== 0) return false;
     for (const { index } of partitions) coordinator.pending.add(this.group.keyOf(index));
     this.#world.note(this.name, 'transaction');
@@ -257,14 +266,14 @@ export class Consumer {
     for (const reading of readings) {
       if (this.#mayGetStrangersStart(reading)) this.#excuse(reading.index);
       reading.isStarting = !this.#world.coordinator.commits.has(this.group.keyOf(reading.index));
+      if (reading.isStarting) this.group.progress[reading.index]!.askedAtMs ??= this.#world.time.nowMs;
     }
-    const wasUp = this.#world.catalog === 'up';
     const reply = await connection.ask(OFFSET_FETCH_FULL, 7, { group: this.group.name, topics, isStable: true });
     for (const [at, { index, offset, error }] of reply.topics[0].partitions.decode().entries()) {
       this.#world.note(this.name, 'OffsetFetch', `in ${index}: ${error === 0 ? offset : `error ${error}`}`);
+      this.#forgetSlowStart(index);
       if (error !== 0) continue;
       const reading = Object.assign(readings[at]!, { needs: 'reset', asked: { connection, generation } });
-      if (!this.#isMember && (!wasUp || this.#world.catalog !== 'up')) reading.debtor = connection.replica;
       reading.controlPosition = this.group.progress[index]!.controlCommit?.offset;
       if (offset >= 0n) this.#seek(Object.assign(reading, { isStarting: false, asked: undefined }), Number(offset));
     }
@@ -280,7 +289,6 @@ export class Consumer {
       if (error !== 0) continue;
       const [reading, progress] = [readings[at]!, this.group.progress[index]!];
       if (reading.recovery === undefined) progress.start = Math.min(progress.start, offset);
-      reading.resetOn = connection;
       this.#seek(reading, offset);
     }
   }
@@ -291,22 +299,20 @@ export class Consumer {
   }
 
   #receive(reading: Reading, fetched: Fetched, connection: Connection): void {
-    const { index, recovery } = reading;
+    const { index, recovery = connection } = reading;
+    if (recovery !== connection) this.#interruptRecovery(reading);
     this.#forgetUnsureStart(reading);
-    if (recovery !== undefined && recovery !== connection) this.#excuse(index);
+    this.#forgetSlowStart(index);
     if (fetched === 'held') return;
+    this.group.progress[index]!.askedAtMs = undefined;
     if (fetched === 'out of range') {
       this.#world.note(this.name, 'out of range', `${reading.position} in ${index}`);
-      reading.isUnnoted ||= reading.isStarting && reading.resetOn !== connection && connection.replica.keeper.isInGrace;
       return void Object.assign(reading, { needs: 'reset', recovery: connection, isStarting: false });
     }
     const [log, progress] = [this.#world.logs[index]!, this.group.progress[index]!];
     const matches = log.matchesIn(fetched.from, fetched.to);
     if (reading.readAtMs === undefined) this.#world.note(this.name, 'first reply', `from ${fetched.from} in ${index}`);
     if (reading.asked !== undefined) this.#checkFirstReply(reading, fetched.from);
-    const hasSeenReset = reading.resetOn === connection && this.group.settings.policy !== 'earliest';
-    reading.isUnnoted ||= reading.isStarting && !hasSeenReset && fetched.isInGrace;
-    if (this.#world.coordinator.commits.has(this.group.keyOf(index))) reading.isUnnoted = false;
     reading.matches = [...reading.matches, ...matches];
     if (progress.isExcused) for (const offset of log.matchesIn(0, fetched.from)) progress.got.add(offset);
     progress.isExcused = false;

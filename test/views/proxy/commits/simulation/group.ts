@@ -1,5 +1,4 @@
 /** One consumer group: its settings, its rebalances and expiry at the coordinator, and what it and its control have got. */
-import { renewMsOf } from '../../../../../src/server/catalog/groups/start-rules.js';
 import type { MockGroup, Protocol, StoredCommit } from '../coordinator.js';
 import { LOG_END, LOG_START, PARTITIONS, SOURCE, VIEW, type World } from './world.js';
 
@@ -25,18 +24,18 @@ export class Progress {
   /** True after one of the accepted windows (`simulation.ts`), until the group has shown where it goes on. */
   isExcused = false;
   committedAtMs = 0;
+  /** When the group first asked in vain for its commit, until it gets a reply to a Fetch. */
+  askedAtMs: number | undefined;
   /** The offset of Winnow's first commit, and the connection of the program's last one. */
   firstCommit: bigint | undefined;
   committer: object | undefined;
   isProgramsCommit = false;
   ownPrincipalAtMs = 0;
-  /** The group's commit when Winnow last read it, unless a transaction was pending. */
-  lastRead: StoredCommit | 'none' | undefined;
+  /** True if the program's last commit is the position of its reset after OFFSET_OUT_OF_RANGE. */
+  isResetCommitted = false;
 }
 
 const DURATION_MS = 30_000;
-/** A commit is renewed by the fourth check at the latest (`start-limits.ts`). */
-const CHECKS_PER_RENEWAL = 4;
 
 export class Group {
   readonly name: string;
@@ -113,17 +112,11 @@ export class Group {
     const isClassic = this.settings.protocol === 'classic';
     if (this.state.members.size > 0) this.#hadMembersAtMs = time.nowMs;
     const ageOf = (atMs: number): number => time.nowMs - (isClassic ? this.#hadMembersAtMs : atMs);
-    const marginMs = isClassic ? 0 : CHECKS_PER_RENEWAL * renewMsOf(this.#retentionMs);
     for (const [index, progress] of this.progress.entries()) {
-      if (ageOf(progress.controlCommit?.atMs ?? 0) > this.#retentionMs - marginMs) progress.controlCommit = undefined;
+      if (ageOf(progress.controlCommit?.atMs ?? 0) > this.#retentionMs) progress.controlCommit = undefined;
       if (ageOf(progress.committedAtMs) <= this.#retentionMs || coordinator.pending.has(this.keyOf(index))) continue;
       if (coordinator.commits.delete(this.keyOf(index))) this.#world.note(this.name, 'expiry', `in ${index}`);
     }
-  }
-
-  noteRead(index: number): void {
-    const { commits, pending } = this.#world.coordinator;
-    if (!pending.has(this.keyOf(index))) this.progress[index]!.lastRead = commits.get(this.keyOf(index)) ?? 'none';
   }
 
   /** Checks a commit that the coordinator is about to store. `sender` is undefined for the program's own. */
@@ -135,16 +128,11 @@ export class Group {
     progress.committedAtMs = time.nowMs;
     const kind = stored === undefined ? 'first commit' : stored === offset ? 'renewal' : 'lowered commit';
     this.#world.note(this.name, sender === undefined ? 'commit' : `${kind} (${sender})`, `${offset} in ${index}`);
-    const { sharedId, isTransactional } = this.settings;
     const isPrograms =
       progress.isProgramsCommit && (stored !== progress.firstCommit || connection === progress.committer);
     const isPending = coordinator.pending.has(key);
-    const hasOtherWay = isTransactional || sender === 'own principal' || this.state.members.size > 1;
-    const isNewer = isPending || progress.lastRead !== (coordinator.commits.get(key) ?? 'none');
-    if (sender !== undefined && (isPending || (kind === 'lowered commit' && isPrograms))) {
-      if (sharedId !== undefined && hasOtherWay && isNewer) this.#world.note(this.name, 'race with a stranger');
-      else fail(isPending ? "overrules a transaction's commit" : `overwrites the program's ${stored}`);
-    }
+    if (sender !== undefined && (isPending || (kind === 'lowered commit' && isPrograms && !progress.isResetCommitted)))
+      fail(isPending ? "overrules a transaction's commit" : `overwrites the program's ${stored}`);
     if (sender === 'own principal' && time.nowMs < progress.ownPrincipalAtMs + 1000) fail('is made twice');
     if (sender === 'own principal') progress.ownPrincipalAtMs = time.nowMs;
     if (sender === undefined) Object.assign(progress, { isProgramsCommit: true, committer: connection });

@@ -5,6 +5,7 @@
 import { GroupStarts } from '../../../../../src/server/catalog/groups/group-starts.js';
 import { PROCESS_CLOCK } from '../../../../../src/core/clock.js';
 import { Refusal } from '../../../../../src/core/error-codes.js';
+import { TXN_OFFSET_COMMIT } from '../../../../../src/connectors/kafka/protocol/commit-messages.js';
 import { KAFKA_ERRORS } from '../../../../../src/connectors/kafka/protocol/error-codes.js';
 import { BrokerTurn } from '../../../../../src/views/proxy/broker-turn.js';
 import { FetchSide } from '../../../../../src/views/proxy/commits/fetch-side.js';
@@ -18,10 +19,7 @@ import { SOURCE, VIEW, type World } from './world.js';
 export class Closed extends Error {}
 
 /** `from` is above the offset that was asked for if the client was moved to the log's start. */
-export type Fetched =
-  | { readonly from: number; readonly to: number; readonly isInGrace: boolean }
-  | 'held'
-  | 'out of range';
+export type Fetched = { readonly from: number; readonly to: number } | 'held' | 'out of range';
 
 export interface ReplicaSettings {
   readonly retentionMs: number;
@@ -56,6 +54,11 @@ export class Replica {
       return read(await world.askBroker(api.name, api.newest, write(api.newest), 'own principal'), api.newest);
     };
     const forbidden = new Refusal({ code: 'forbidden', detail: 'It lacks Read on the group.', retryable: false });
+    const grace = {
+      get isServing() {
+        return world.catalog === 'down';
+      },
+    };
     this.keeper = new GroupKeeper({
       settings: { stream: 'kafka', clients: new Map() },
       policies: { withStarts: (work) => work(starts), lastKafkaTopics: () => TOPICS },
@@ -68,11 +71,7 @@ export class Replica {
         await world.delay();
         return { id: STORED_VIEW.base_id, partitions };
       },
-      grace: {
-        get isServing() {
-          return hasGrace && world.catalog === 'down';
-        },
-      },
+      grace: hasGrace ? grace : undefined,
       warn() {},
       onFault: (fault) => world.fail(name, String(fault.stack)),
     });
@@ -107,7 +106,7 @@ export class Connection {
     this.replica = replica;
     this.#world = world;
     this.#client = client;
-    const common = { keeper, clock: PROCESS_CLOCK, client };
+    const common = { keeper, clock: PROCESS_CLOCK, client, confirmLogin: async () => {} };
     this.#groups = new GroupSide({
       ...common,
       ask: (name, version, body) => this.#forward(name, version, body, 'lent'),
@@ -115,7 +114,6 @@ export class Connection {
     });
     this.#fetches = new FetchSide({
       ...common,
-      confirmLogin: async () => {},
       lendDuring: (waited) => this.#turn.giveDuring(waited),
     });
     replica.connections.add(this);
@@ -141,18 +139,28 @@ export class Connection {
     });
   }
 
+  /** Takes the proxy's step before a TxnOffsetCommit. The caller plays the broker. */
+  announce(fields: object): Promise<unknown> {
+    const request = {
+      name: 'TxnOffsetCommit',
+      version: 5,
+      body: Buffer.from(TXN_OFFSET_COMMIT.request.write(fields, 5)),
+    };
+    const call = { request, groups: this.#groups, learnTopics: async () => {} };
+    return this.#serve(async () => HANDLING.TxnOffsetCommit.before(call));
+  }
+
   fetch(offsets: readonly { index: number; offset: number }[]): Promise<Fetched[]> {
     const { time, logs } = this.#world;
     const partitions = offsets.map(({ index, offset }) => ({ topic: VIEW, index, offset: BigInt(offset) }));
     const request = { topics: [{ name: VIEW, partitions }], partitions };
     const call = { version: 11, software: this.#client.software, reader: () => ({ is: 'unknown' }) };
-    let isInGrace = false;
     const read = (asked: (typeof partitions)[number]): Fetched => {
       const { start, end } = logs[asked.index]!;
       const isWithheld = this.#world.catalog === 'down' && !this.replica.keeper.isInGrace;
       if (isWithheld || this.#fetches.held.has(keyOf(asked))) return 'held';
       if (asked.offset < start && libraryOf(call.software).reportsLoss) return 'out of range';
-      return { from: Math.max(Number(asked.offset), start), to: end, isInGrace };
+      return { from: Math.max(Number(asked.offset), start), to: end };
     };
     const replyTo = (found: Fetched, at: number) => {
       if (typeof found === 'string') return { error: found === 'held' ? 0 : KAFKA_ERRORS.offsetOutOfRange };
@@ -160,16 +168,15 @@ export class Connection {
       return { error: 0, records: hasMatch ? BATCH : undefined };
     };
     return this.#serve(async () => {
-      isInGrace = this.replica.keeper.isInGrace;
       await this.#fetches.noteFetch(call, request);
-      isInGrace ||= this.replica.keeper.isInGrace;
       const isEmpty = partitions
         .map((asked, at) => replyTo(read(asked), at))
         .every((one) => !one.error && !one.records);
       if (isEmpty) await time.sleep(this.#world.random.below(FETCH_WAIT_MS));
       const found = partitions.map(read);
-      this.#fetches.noteReply(call, request, [{ partitions: found.map(replyTo) }]);
-      return found;
+      const replies = found.map(replyTo);
+      this.#fetches.noteReply(call, request, [{ partitions: replies }]);
+      return found.map((one, at) => (one === 'out of range' && replies[at]!.error === 0 ? 'held' : one));
     });
   }
 

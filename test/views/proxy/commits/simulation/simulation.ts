@@ -6,32 +6,24 @@
  * Invariants:
  * - A group gets every match that its control gets (`consumer.ts`). The control waits while the program is held.
  * - No commit of Winnow's replaces a different commit of the program, or overrules a pending one. A commit that only
- *   repeats Winnow's first one counts as the program's on the connection that made it.
+ *   repeats Winnow's first one counts as the program's on the connection that made it. A commit of the position that
+ *   a reset after OFFSET_OUT_OF_RANGE has led to may be taken back.
  * - While the catalog is healthy, a group with its own client id gets nothing from before its start, unless its
- *   connection to the coordinator closes before its first Fetch. If nothing has interrupted its start either, it has a
- *   commit in Kafka before its first reply. With a shared id, that commit isn't above its start.
+ *   connection to the coordinator closes before its first Fetch, or it is slow to start with `catalog.grace`. If
+ *   nothing has interrupted its start either, it has a commit in Kafka before its first reply. With a shared id, that
+ *   commit isn't above its start.
  * - Once the failures have ended, every partition is read again.
  *
- * Two windows are accepted. After either, the group may go on anywhere:
+ * Programs with the same principal and client id can't be told apart, so two windows are accepted for them. After
+ * either, the group may go on anywhere:
  * - A program that starts below the log's end loses its partition, or has to ask again, between its OffsetFetch and its
- *   first Fetch, and another program has the same principal and client id. For franz-go it opens at the SyncGroup.
+ *   first Fetch. For franz-go the window opens at the SyncGroup.
  * - A Java or librdkafka client loses its connection or its partition during its reset after OFFSET_OUT_OF_RANGE.
- *
- * Three more are known, and are left out in the same way:
- * - The catalog fails between a new group's OffsetFetch and its first Fetch. `catalog.grace` lets that Fetch through,
- *   unless its connection has seen the reset. The program then loses the partition before the catalog is back.
- * - A consumer with assign() gets its commit while the catalog fails, and that replica stops before it has made the
- *   note. Nothing renews that commit.
- * - Another program with the same client id sets off a commit, so the group's own Fetch isn't held. Between Winnow's
- *   read and its write, the group commits on another connection than the lent one. Records then repeat.
- *
- * Winnow renews a commit only now and then, so after a stop it expires a little before the control's. The control's
- * commits expire earlier by that margin (`group.ts`).
  */
 import { Consumer } from './consumer.js';
 import { Group, type GroupSettings } from './group.js';
 import { Replica, type ReplicaSettings } from './replica.js';
-import { PARTITIONS, VIEW, World } from './world.js';
+import { PARTITIONS, World } from './world.js';
 
 export interface Scenario {
   readonly durationMs: number;
@@ -65,14 +57,12 @@ export class Simulation {
     const { random, coordinator } = this.#world;
     this.#world.slowChance = random.pick([0, 0.01, 0.05]);
     this.#settings = { retentionMs: scenario.retentionMs, hasGrace: random.chance(0.5), hasAcl: random.chance(0.7) };
+    this.#world.hasGrace = this.#settings.hasGrace;
     this.#replicas = [this.#createReplica(), this.#createReplica()];
     this.#world.note('run', 'settings', JSON.stringify({ ...this.#settings, slowChance: this.#world.slowChance }));
     const groupOf = (key: string) => this.#groups.find(({ name }) => key.startsWith(`${name} `))!;
     coordinator.beforeCommit = (key, commit, { sender, connection }) =>
       groupOf(key).checkCommit(Number(key.at(-1)), commit, sender, connection);
-    coordinator.onRead = (key, { sender }) => {
-      if (sender !== undefined && key.includes(VIEW)) groupOf(key).noteRead(Number(key.at(-1)));
-    };
   }
 
   /** Throws at the first broken invariant, with the seed and the events that led there. */

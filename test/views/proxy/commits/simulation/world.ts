@@ -50,6 +50,7 @@ export class World {
   readonly counts: Record<string, number>;
   catalog: 'up' | 'down' | 'read-only' = 'up';
   hasCatalogFailed = false;
+  hasGrace = false;
   /** How often a message takes up to 1.5 s, and not up to 20 ms. */
   slowChance = 0;
   readonly #startMs = this.time.nowMs;
