@@ -120,7 +120,7 @@ describe.each(testDatabases())('on %s', (_, databases) => {
     expect(await groups()).toHaveLength(names.length);
   });
 
-  it('nothing is written for asking again, for a classic member's Fetch at its commit, or for a poll', async () => {
+  it('nothing is written for asking again, for a Fetch at the commit of a classic member, or for a poll', async () => {
     const { database, ask, fetch, take } = await open();
     const commit = { offset: 4n, metadata: '' };
     await ask('classic', commit, [0], false);
