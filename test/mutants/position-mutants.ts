@@ -117,7 +117,7 @@ export const POSITION_MUTANTS: Readonly<Record<string, readonly Mutant[]>> = {
     {
       rule: "a group that may have read during catalog.grace goes on at the log's start",
       file: 'src/server/catalog/groups/start-steps.ts',
-      from: 'fetch.hasGrace ?',
+      from: 'asker.hasGrace ?',
       to: 'false ?',
     },
   ],
@@ -125,8 +125,8 @@ export const POSITION_MUTANTS: Readonly<Record<string, readonly Mutant[]>> = {
     {
       rule: 'a reset after retention goes on when the client has reconnected',
       file: 'src/views/proxy/commits/fetch-side.ts',
-      from: 'found.overtaken && reading.isFirst',
-      to: 'found.overtaken && false',
+      from: 'if (found.overtaken) reading',
+      to: 'if (false) reading',
     },
     {
       rule: "a group doesn't return to the position of its reset",

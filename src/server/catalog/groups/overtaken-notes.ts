@@ -31,17 +31,23 @@ export function withAnswer(note: StartNote, answer: number, nowMs: number): Star
 /** `isAlone` is true if the client has no other note in the partition. */
 export function withRecovery(note: StartNote, fetch: NotedFetch, isAlone: boolean, nowMs: number): StartNote {
   const { offset, recovery } = fetch;
-  if (recovery === 'begins') {
-    // Another group with the client id may have returned at the same offset, and be reading far beyond it.
-    const isOwn = (isAlone && !note.isShared) || (note.isBelowLog && nowMs < note.askedAtMs + START_MS);
-    if (!isOwn || note.offset !== offset) return note;
-    return { ...note, overtaken: { ...note.overtaken, offset, untilMs: nowMs + NOTE_OPEN_MS } };
+  if (recovery === 'begins' && isOwnError(note, offset, isAlone, nowMs)) {
+    // During `catalog.grace`, the client may get any answer without the note.
+    const answers = note.hasGrace ? ([offset + 1, Number.MAX_SAFE_INTEGER] as const) : note.overtaken?.answers;
+    return { ...note, overtaken: { offset, answers, untilMs: nowMs + NOTE_OPEN_MS } };
   }
-  // During `catalog.grace`, the ListOffsets itself wasn't noted.
-  if (recovery === undefined) return fetch.isFirst && fetch.isListed ? withAnswer(note, offset, nowMs) : note;
-  if (!isRecovering(note, nowMs)) return note;
-  const back = { ...note, isBelowLog: false, overtaken: undefined };
-  if (note.overtaken!.answers === undefined) return back;
+  if (recovery !== 'ends' || !isRecovering(note, nowMs)) return note;
+  const [lowest, highest] = note.overtaken!.answers ?? [offset, offset];
+  if (highest <= offset) return { ...note, isBelowLog: false, overtaken: undefined };
   // Java may have committed its position in between, so the commit is due for a check.
-  return { ...back, overtaken: { ...note.overtaken!, untilMs: 0 }, savedAtMs: undefined, committingUntilMs: undefined };
+  const overtaken = { ...note.overtaken!, answers: [Math.max(lowest, offset + 1), highest] as const, untilMs: 0 };
+  return { ...note, isBelowLog: false, overtaken, savedAtMs: undefined, committingUntilMs: undefined };
+}
+
+/** Another group with the client id may have returned at the same offset, and be reading far beyond it. */
+function isOwnError(note: StartNote, offset: number, isAlone: boolean, nowMs: number): boolean {
+  const hasJustAsked = nowMs < note.askedAtMs + START_MS;
+  if (!isAlone || note.isShared) return note.offset === offset && note.isBelowLog === true && hasJustAsked;
+  // Retention can pass a client again, just after it has gone on at the log's start.
+  return note.offset === offset || (hasJustAsked && note.offset! < offset);
 }

@@ -56,6 +56,11 @@ export function beginningOf({ basis, offset, began }: StartNote): number | undef
   return basis === 'fetch' ? offset : began;
 }
 
+/** True if the client may have been reading during `catalog.grace`, without a commit and without the note. */
+export function mayHaveReadUnseen(note: StartNote, nowMs: number): boolean {
+  return awaitsStart(note) && nowMs >= (note.unseenFromMs ?? Infinity);
+}
+
 export function isDue({ due }: StartNote, nowMs: number): boolean {
   return due !== undefined && nowMs < due.untilMs;
 }
@@ -81,8 +86,6 @@ export function unsavedOffsetOf(note: StartNote, commit: number | undefined, tim
   const { nowMs, retentionMs } = times;
   const { offset, savedAtMs, unsavedAtMs = -Infinity } = note;
   const [keptMs, marginMs] = [retentionMs ?? DEFAULT_RETENTION_MS, EXPIRY_MARGIN_CHECKS * renewMsOf(retentionMs)];
-  if (commit === undefined && awaitsStart(note) && nowMs >= (note.unseenFromMs ?? Infinity))
-    return note.log?.start ?? 0;
   // On the source topic, the group would have committed until it stopped, and that commit would expire later.
   const hasJustExpired = note.needsRenewal && Math.abs(nowMs - (savedAtMs ?? Infinity) - keptMs) < marginMs;
   if (commit === undefined && hasJustExpired) return offset;
@@ -122,7 +125,7 @@ function withStart(note: StartNote, fetch: NotedFetch, unstarted: number, nowMs:
     const others = Object.entries(note.lookups ?? {}).filter(([connection]) => connection !== fetch.connection);
     // A non-member may only have asked, and the Fetch may be another program's. A consumer resets and fetches at once.
     const isPrompt = fetch.isListed && nowMs < note.askedAtMs + SECOND_CHECK_MS;
-    const isInDoubt = (!note.isMember && note.isShared && !isPrompt) || nowMs >= (note.unseenFromMs ?? Infinity);
+    const isInDoubt = (!note.isMember && note.isShared && !isPrompt) || mayHaveReadUnseen(note, nowMs);
     return {
       ...note,
       offset: Math.min(
@@ -193,8 +196,7 @@ export function afterClose(note: StartNote, hasLeft: boolean, nowMs: number): St
   if (hasLeft && note.isShared && note.offset === undefined)
     return { ...note, connection: undefined, startsUntilMs: nowMs + START_MS };
   const closed = { ...note, connection: undefined, startsUntilMs: hasLeft ? undefined : note.startsUntilMs };
-  if (hasLeft && note.isShared && isRecovering(note, nowMs))
-    closed.overtaken = { ...note.overtaken!, untilMs: nowMs + START_MS };
+  if (hasLeft && isRecovering(note, nowMs)) closed.overtaken = { ...note.overtaken!, untilMs: nowMs + START_MS };
   const isWaitedFor = note.due?.attempt !== undefined || isRenewedByWinnow(closed);
   return isWaitedFor ? closed : { ...closed, due: undefined };
 }

@@ -22,6 +22,7 @@ import {
   dueOffsetOf,
   isDue,
   isRenewedByWinnow,
+  mayHaveReadUnseen,
   renewMsOf,
   type Times,
   unsavedOffsetOf,
@@ -45,7 +46,6 @@ export interface OffsetFetch extends Pick<Times, 'retentionMs'> {
   readonly isRunning: boolean;
   /** True if the client has joined the group, or has sent a heartbeat, on this very connection. */
   readonly hasJoined?: boolean;
-  readonly hasGrace?: boolean;
 }
 
 type Partition = Pick<StartNote, 'topic' | 'partition'>;
@@ -101,14 +101,18 @@ function answer(table: NoteTable, fetch: OffsetFetch, asked: AskedPartition): nu
     (note) => note === own || note.isMember || (note.principal !== undefined && note.principal === asker.principal),
   );
   const unsaved = trusted.flatMap((note) => unsavedOffsetOf(note, commit, { nowMs: table.nowMs, retentionMs }) ?? []);
+  // A monitor asks again on the same connection, and never reads.
+  const readers = trusted.filter((note) => note.isMember || (note === own && note.connection !== connection));
+  const unseen = readers.find((note) => commit === undefined && mayHaveReadUnseen(note, table.nowMs));
+  if (unseen !== undefined) unsaved.push(unseen.log?.start ?? 0);
   // A running member isn't told the answer, so its next Fetch must still be sent back.
   const undone = isRunning ? undefined : undoneResetOf(trusted, commit ?? -1, log?.start ?? 0);
   if (undone !== undefined) unsaved.push(undone.offset);
-  // A program that starts again at its commit gets the error again, if it needs to. A monitor changes nothing.
-  const isReplaced = (note: StartNote): boolean =>
-    !isRunning && (fetch.asker.isMember || note.connection === undefined || (note === own && !own.isMember));
-  if (undone === undefined) forgetResets(table, trusted.filter(isReplaced));
-  const overtaken = undone ?? (own && !isReplaced(own) ? own.overtaken : undefined);
+  // A reset goes on, also with another member, until the group has committed something else.
+  const isOver = (note: StartNote): boolean => !isRunning && !undone && (commit ?? -1) > note.overtaken!.offset;
+  const resets = trusted.filter((note) => note.overtaken !== undefined);
+  forgetResets(table, resets.filter(isOver));
+  const overtaken = undone ?? resets.find((note) => !isOver(note) && (note === own || isMember))?.overtaken;
   const offset = unsaved.length > 0 ? Math.min(...unsaved) : (commit ?? inheritedOffsetOf(table, asker, asked));
   const began = notes.find((note) => note.began !== undefined)?.began;
   const due = own !== undefined && isDue(own, table.nowMs) ? own.due : undefined;
@@ -131,7 +135,7 @@ function answer(table: NoteTable, fetch: OffsetFetch, asked: AskedPartition): nu
   } else {
     const basis = isRunning ? 'running' : 'fetch';
     const earlier = own !== undefined && awaitsStart(own) ? own.unseenFromMs : undefined;
-    const unseenFromMs = fetch.hasGrace ? (earlier ?? table.nowMs + GRACE_START_MS) : undefined;
+    const unseenFromMs = asker.hasGrace ? (earlier ?? table.nowMs + GRACE_START_MS) : undefined;
     const hasRivals = asked.isEarly === true;
     table.put({ ...fresh, basis, hasRivals, log, lookups: own?.lookups, due: undefined, unseenFromMs });
   }
@@ -234,8 +238,11 @@ export function noteMatches(client: NotedClient, read: readonly Partition[], ren
     wanted: wantedOf(client, read),
     run(table) {
       const savedAtMs = table.nowMs - renewMs;
-      for (const note of read.flatMap(({ topic, partition }) => table.ofClient(client, topic, partition)))
+      for (const note of read.flatMap(({ topic, partition }) => table.ofClient(client, topic, partition))) {
         if (note.needsRenewal && (note.savedAtMs ?? Infinity) < savedAtMs) table.put({ ...note, savedAtMs });
+        // Winnow's check after a reset has failed, but by now the program has replaced any commit of that reset.
+        else if (note.overtaken?.untilMs === 0) table.put({ ...note, overtaken: undefined });
+      }
     },
   };
 }
@@ -245,7 +252,7 @@ export function noteMatches(client: NotedClient, read: readonly Partition[], ren
  * half the time between two checks. Returns the keys of the notes whose commits are already on their way.
  */
 export function noteCommitting(
-  groupDigest: string,
+  { groupDigest, client }: Pick<Asker, 'groupDigest' | 'client'>,
   committed: readonly Partition[],
   retentionMs: number | undefined,
 ): NoteStep<string[]> {
@@ -254,10 +261,13 @@ export function noteCommitting(
     run: (table) =>
       committed
         .flatMap(({ topic, partition }) => table.ofGroup(groupDigest, topic, partition))
-        .filter((note) => note.offset !== undefined && note.overtaken === undefined)
         .flatMap((note) => {
+          // Only the resetting client commits its reset's position. Any other commit, such as an operator's, is meant.
+          const mayBeOfReset = note.client === client && (note.overtaken?.untilMs ?? 0) > 0;
+          if (note.offset === undefined || mayBeOfReset) return [];
           const due = note.due?.attempt === undefined ? undefined : note.due;
-          table.put({ ...note, due, committingUntilMs: table.nowMs + renewMsOf(retentionMs) / 2 });
+          const committingUntilMs = table.nowMs + renewMsOf(retentionMs) / 2;
+          table.put({ ...note, due, committingUntilMs, overtaken: undefined });
           return due === undefined ? [] : noteKeyOf(note);
         }),
   };

@@ -86,6 +86,12 @@ export class FetchSide implements FollowsFetches {
       if (!this.mayBeFiltered(topic)) continue;
       for (const asked of named.partitions as readonly RequestedPartition[]) {
         const reading = this.#readingOf(topic, asked.index);
+        if (reading.overtaken !== undefined && nowMs >= reading.overtaken.untilMs)
+          Object.assign(reading, {
+            overtaken: undefined,
+            checkAtMs: Math.min(reading.checkAtMs, nowMs),
+            hasMatch: false,
+          });
         followReset(reading, asked);
         if (reading.held === undefined && reading.recovery === undefined && nowMs < reading.checkAtMs) continue;
         (unsure ??= new Map()).set(asked, reading);
@@ -108,7 +114,8 @@ export class FetchSide implements FollowsFetches {
         else if (reading.overtaken !== undefined) reading.overtaken.noteError();
         else if (this.#recovers(call, reading.topic)) {
           // The next Fetch gets the error, once the catalog knows of it.
-          Object.assign(reading, { overtaken: new Overtaken({ offset: Number(offset) }), recovery: 'begins' });
+          reading.overtaken = new Overtaken({ offset: Number(offset) }, this.#options.clock.nowMs());
+          reading.recovery = 'begins';
           Object.assign(reply[at]!.partitions[place]!, { error: KAFKA_ERRORS.none });
         }
       }
@@ -120,7 +127,7 @@ export class FetchSide implements FollowsFetches {
    * undefined if the catalog fails, so that the client must ask again.
    */
   async noteListOffsets(listed: readonly ListedOffset[]): Promise<(number | undefined)[] | undefined> {
-    const { keeper } = this.#options;
+    const { keeper, clock } = this.#options;
     const readings = listed.map(({ topic, index }) => this.#readingOf(topic, index));
     const lookups = listed.map(({ topic, index, timeMs, offset }, at): Lookup => {
       const reading = readings[at]!;
@@ -140,7 +147,7 @@ export class FetchSide implements FollowsFetches {
       // A connection can outlive a group's commit, or go on to read for another group.
       if (found?.[at]!.awaitsStart && !reading.isFirst) Object.assign(reading, { isFirst: true, checkAtMs: 0 });
       if (timeMs === LOG_START) return undefined;
-      if (found?.[at]!.overtaken) reading.overtaken ??= new Overtaken(found[at].overtaken);
+      if (found?.[at]!.overtaken) reading.overtaken ??= new Overtaken(found[at].overtaken, clock.nowMs());
       return reading.overtaken?.noteAnswer(offset) ?? (timeMs === LOG_END ? found?.[at]!.resumeOffset : undefined);
     });
   }
@@ -207,7 +214,7 @@ export class FetchSide implements FollowsFetches {
         reading.checkAtMs =
           clock.nowMs() +
           Math.min(renewMsOf(retentionMs), reading.isFirst || found.isUnsaved ? SECOND_CHECK_MS : Infinity);
-        if (found.overtaken && reading.isFirst) reading.overtaken ??= new Overtaken(found.overtaken);
+        if (found.overtaken) reading.overtaken ??= new Overtaken(found.overtaken, clock.nowMs());
         if (reading.recovery === fetches[at]!.recovery) reading.recovery = undefined;
         Object.assign(reading, { isFirst: false, isUnseen: false, firstAtMs: undefined });
         if (found.due.length > 0) await keeper.due.wait(found.due);

@@ -123,8 +123,9 @@ export class GroupSide implements GroupConnection {
     });
     if (unannounced.length === 0) return;
     await this.options.confirmLogin();
+    const committer = { ...this.#noted, groupDigest: keeper.digest(sent.group) };
     await tryRequest(AbortSignal.timeout(COMMIT_DUE_MS), async () => {
-      const due = await keeper.run(noteCommitting(keeper.digest(sent.group), unannounced, keeper.retentionMs));
+      const due = await keeper.run(noteCommitting(committer, unannounced, keeper.retentionMs));
       if (due?.length) await keeper.due.wait(due);
     });
   }
@@ -186,6 +187,7 @@ export class GroupSide implements GroupConnection {
       isMember: member !== undefined,
       needsRenewal: member?.protocol !== 'classic',
       isShared: isDefaultClientId(client.clientId),
+      hasGrace: keeper.options.grace !== undefined,
     };
     keeper.due.add(this.#id, this);
     for (const { topic, partition: index, stored } of partitions) {
@@ -194,8 +196,8 @@ export class GroupSide implements GroupConnection {
       named.commits.set(key, commitOf(stored) === undefined ? undefined : named.commits.get(key));
     }
     const { retentionMs } = keeper;
-    const known = { isRunning, hasJoined: named.hasBeenMember, hasGrace: keeper.options.grace !== undefined };
-    const offsets = await keeper.run(noteOffsetFetch({ asker, partitions, ...known, retentionMs }));
+    const hasJoined = named.hasBeenMember;
+    const offsets = await keeper.run(noteOffsetFetch({ asker, partitions, isRunning, hasJoined, retentionMs }));
     // A review also mends a note that a restore has removed, or that lost its connection in an outage.
     named.reviewAtMs = offsets === undefined ? 0 : clock.nowMs() + renewMsOf(retentionMs);
     return offsets;

@@ -7,17 +7,21 @@
  * ListOffsets gets the old offset, which `list-offsets.ts` raises to the log's start.
  */
 import type { OvertakenNote } from '../../../server/catalog/groups/start-note.js';
+import { START_MS } from '../../../core/limits/start-limits.js';
 
 export class Overtaken {
+  /** After that, the group may have ended its reset on another connection, so only its note counts. */
+  readonly untilMs: number;
   readonly #offset: number;
-  /** The lowest answer. A program may ask for the end between the reset and its Fetch. */
-  #resetTo: number;
+  /** The lowest and the highest answer. A program may ask for the end between the reset and its Fetch. */
+  #answers: readonly [number, number];
   #stage: 'refused' | 'sent back' | 'refused again' = 'refused';
 
   /** `offset` is that of the Fetch which was out of range. A note may know of a reset on an earlier connection. */
-  constructor({ offset, answers }: Pick<OvertakenNote, 'offset' | 'answers'>) {
+  constructor({ offset, answers = [Infinity, -Infinity] }: Pick<OvertakenNote, 'offset' | 'answers'>, nowMs: number) {
+    this.untilMs = nowMs + START_MS;
     this.#offset = offset;
-    this.#resetTo = answers?.[0] ?? Infinity;
+    this.#answers = answers;
   }
 
   noteError(): void {
@@ -26,13 +30,14 @@ export class Overtaken {
 
   /** Call it for a ListOffsets by time or for the end. Returns the offset that replaces the broker's answer. */
   noteAnswer(answer: number): number | undefined {
-    this.#resetTo = Math.min(this.#resetTo, answer);
+    this.#answers = [Math.min(this.#answers[0], answer), Math.max(this.#answers[1], answer)];
     return this.#stage === 'refused again' ? this.#offset : undefined;
   }
 
   /** Sets a Fetch that has just jumped ahead back to the old offset. Returns false once the client is elsewhere. */
   staysOutOfRange(asked: { offset: bigint }): boolean {
-    if (this.#stage !== 'refused again' && asked.offset >= this.#resetTo && this.#offset < this.#resetTo) {
+    const [offset, [lowest, highest]] = [Number(asked.offset), this.#answers];
+    if (this.#stage !== 'refused again' && offset >= lowest && offset <= highest && this.#offset < offset) {
       this.#stage = 'sent back';
       asked.offset = BigInt(this.#offset);
     }

@@ -1,6 +1,7 @@
 /** Who waits, and who goes on, while the catalog can't take note of a group's start. */
 import { beforeAll, describe, expect, it, type MockInstance, vi } from 'vitest';
 import { CatalogGrace } from '../../../../src/server/run/groups/catalog-grace.js';
+import { GRACE_START_MS } from '../../../../src/core/limits/start-limits.js';
 import { KAFKA_ERRORS } from '../../../../src/connectors/kafka/protocol/error-codes.js';
 import { EARLIEST } from './program.js';
 import {
@@ -14,6 +15,7 @@ import {
   hurried,
   restart,
   run,
+  skipTime,
   startAndStop,
   stop,
   store,
@@ -43,7 +45,7 @@ describe.each([
 
   /** Resolves once the service has noticed the outage. Returns what ends it. */
   async function takeDown(): Promise<() => Promise<void>> {
-    await run({ clientId: 'other' }).fetch(0);
+    await run({ clientId: 'other' }).fetch(base.log().start);
     await renewGrace();
     const mend = breakCatalog();
     await renewGrace();
@@ -163,6 +165,27 @@ describe.each([
     expect(await hurried(program.read(10, 15))).toEqual([12]);
     await mend();
     expect(await interrupt(program)).toEqual([12]);
+  });
+
+  it("a monitor's questions show no commit, and don't move a new group", async () => {
+    const monitor = run({ clientId: 'monitor' });
+    await monitor.committed();
+    skipTime(GRACE_START_MS);
+    expect(await monitor.committed()).toMatchObject([{ offset: -1n }]);
+    expect([await run().start(), commitOf()]).toEqual([10, at(10)]);
+  });
+
+  it('a group misses no match if the outage begins during its reset after retention', async () => {
+    store(at(2));
+    base.write('..a..');
+    const program = run();
+    base.log().start = 10;
+    expect(await program.fetch(await program.seek())).toBe(`error ${KAFKA_ERRORS.offsetOutOfRange}`);
+    await program.disconnect('leader');
+    const mend = await takeDown();
+    await program.commit((await program.end()) as number);
+    await mend();
+    expect(await restart()).toEqual([12]);
   });
 
   it('a group that asks twice before its first Fetch still starts by its reset policy', async () => {

@@ -306,6 +306,7 @@ export class Consumer {
     if (fetched === 'held') return;
     this.group.progress[index]!.askedAtMs = undefined;
     if (fetched === 'out of range') {
+      this.group.progress[index]!.wasOutOfRange = true;
       this.#world.note(this.name, 'out of range', `${reading.position} in ${index}`);
       return void Object.assign(reading, { needs: 'reset', recovery: connection, isStarting: false });
     }

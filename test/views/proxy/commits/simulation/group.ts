@@ -33,6 +33,7 @@ export class Progress {
   ownPrincipalAtMs = 0;
   /** True if the program's last commit is the position of its reset after OFFSET_OUT_OF_RANGE. */
   isResetCommitted = false;
+  wasOutOfRange = false;
 }
 
 const DURATION_MS = 30_000;
@@ -130,8 +131,10 @@ export class Group {
     this.#world.note(this.name, sender === undefined ? 'commit' : `${kind} (${sender})`, `${offset} in ${index}`);
     const isPrograms =
       progress.isProgramsCommit && (stored !== progress.firstCommit || connection === progress.committer);
+    const { hasGrace, hasCatalogFailed } = this.#world;
+    const mayBeOfReset = progress.isResetCommitted || (progress.wasOutOfRange && hasGrace && hasCatalogFailed);
     const isPending = coordinator.pending.has(key);
-    if (sender !== undefined && (isPending || (kind === 'lowered commit' && isPrograms && !progress.isResetCommitted)))
+    if (sender !== undefined && (isPending || (kind === 'lowered commit' && isPrograms && !mayBeOfReset)))
       fail(isPending ? "overrules a transaction's commit" : `overwrites the program's ${stored}`);
     if (sender === 'own principal' && time.nowMs < progress.ownPrincipalAtMs + 1000) fail('is made twice');
     if (sender === 'own principal') progress.ownPrincipalAtMs = time.nowMs;

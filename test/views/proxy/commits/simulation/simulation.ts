@@ -7,7 +7,7 @@
  * - A group gets every match that its control gets (`consumer.ts`). The control waits while the program is held.
  * - No commit of Winnow's replaces a different commit of the program, or overrules a pending one. A commit that only
  *   repeats Winnow's first one counts as the program's on the connection that made it. A commit of the position that
- *   a reset after OFFSET_OUT_OF_RANGE has led to may be taken back.
+ *   a reset after OFFSET_OUT_OF_RANGE has led to may be taken back. With `catalog.grace` and an outage, so may the next.
  * - While the catalog is healthy, a group with its own client id gets nothing from before its start, unless its
  *   connection to the coordinator closes before its first Fetch, or it is slow to start with `catalog.grace`. If
  *   nothing has interrupted its start either, it has a commit in Kafka before its first reply. With a shared id, that
