@@ -16,6 +16,7 @@ import {
   COMMIT_RETRY_MS,
   DEFAULT_RETENTION_MS,
   EXPIRY_MARGIN_CHECKS,
+  MISSING_START_MS,
   NOTE_OPEN_MS,
   RENEW_MS_MAX,
   RENEWALS_PER_RETENTION,
@@ -107,8 +108,8 @@ export function afterFetch(before: StartNote, fetch: NotedFetch, unstarted: numb
   const unsavedAtMs = note.savedAtMs === undefined ? nowMs : note.unsavedAtMs;
   if (note.connection === undefined && !isRenewedByWinnow(note)) return { ...note, unsavedAtMs };
   if (nowMs < (note.committingUntilMs ?? 0)) return { ...note, unsavedAtMs: nowMs };
-  const sinceMs = note.missingStarts ? nowMs : note.askedAtMs;
-  const fromMs = Math.max(nowMs, note.hasRivals && note.basis === 'fetch' ? sinceMs + SHARED_START_MS : 0);
+  const rivalsByMs = note.missingStarts ? nowMs + MISSING_START_MS : note.askedAtMs + SHARED_START_MS;
+  const fromMs = Math.max(nowMs, note.hasRivals && note.basis === 'fetch' ? rivalsByMs : 0);
   return { ...note, unsavedAtMs, due: { fromMs, untilMs: fromMs + COMMIT_DUE_MS } };
 }
 
@@ -140,7 +141,11 @@ function withStart(note: StartNote, fetch: NotedFetch, unstarted: number, nowMs:
       isShared: note.isShared || note.connection === undefined,
     };
   }
-  if (note.missingStarts && note.savedAtMs === undefined) note = { ...note, missingStarts: note.missingStarts - 1 };
+  if (note.missingStarts && note.savedAtMs === undefined) {
+    // Once the last of them has come, the commit needn't wait any longer.
+    const due = note.missingStarts > 1 || note.due?.isTried ? note.due : undefined;
+    note = { ...note, missingStarts: note.missingStarts - 1, due };
+  }
   // A group that has started alone isn't lowered by a Fetch that a newer group explains.
   const mayBeOwn = nowMs < (note.startsUntilMs ?? 0) && (note.hasRivals || unstarted === 0);
   if (!mayBeOwn || fetch.offset >= note.offset!) return note;

@@ -1,7 +1,8 @@
 /** A program may ask for commits without reading, or read more than one topic. Neither may move a group. */
 import { describe, expect, it } from 'vitest';
-import { NEW_PARTITIONS_MAX, SECOND_CHECK_MS } from '../../../../src/core/limits/start-limits.js';
+import { NEW_PARTITIONS_MAX, SECOND_CHECK_MS, SHARED_START_MS } from '../../../../src/core/limits/start-limits.js';
 import { KAFKA_ERRORS } from '../../../../src/connectors/kafka/protocol/error-codes.js';
+import { until } from '../relay/stage.js';
 import { EARLIEST } from './program.js';
 import {
   at,
@@ -9,6 +10,7 @@ import {
   closeCoordinator,
   commitOf,
   coordinator,
+  freezeTime,
   hurried,
   notes,
   run,
@@ -84,6 +86,18 @@ describe('a new group whose commits were only asked for keeps its history', () =
     await run(DEFAULT_ID).fetch(10);
     expect(await run({ ...DEFAULT_ID, group: 'asked' }).start(EARLIEST)).toBe(0);
   });
+});
+
+it('two consumers with assign() and one client id each keep their start, if the second is over a second late', async () => {
+  const thaw = freezeTime();
+  const [first, late] = ['g', 'late'].map((group) => run({ ...DEFAULT_ID, protocol: 'assign', group }));
+  const offsets = [await first.seek(), await late.seek()];
+  const fetching = first.fetch(offsets[0]);
+  await until(async () => expect(await notes()).toMatchObject([{ offset: 10 }, { offset: 10 }]));
+  thaw();
+  skipTime(SHARED_START_MS);
+  await Promise.all([fetching, late.fetch(offsets[1])]);
+  expect([commitOf(), commitOf(0, view, 'late')]).toEqual([at(10), at(10)]);
 });
 
 describe("a script that has asked for a running group's commits", () => {
