@@ -175,11 +175,19 @@ export class Readers {
 
   private groupOf(link: Link, client: Client): ByGroup {
     if (isStranger(link, client)) return UNKNOWN;
-    const named = new Set(client.groups.keys());
-    if (link.readFor !== undefined) named.add(link.readFor);
-    if (named.size > 1) return { is: 'unclear', groups: [...named].toSorted() };
+    const named = [...client.groups.keys()];
+    if (link.readFor !== undefined && !client.groups.has(link.readFor)) named.push(link.readFor);
+    if (named.length > 1) {
+      // PERF: a view's reader needs no group, and a thousand groups may share a default client id.
+      return {
+        is: 'unclear',
+        get groups() {
+          return named.toSorted();
+        },
+      };
+    }
     // A consumer that uses assign() may let the connection to its coordinator close, and go on fetching.
-    const [group] = named.size === 0 && client.former.size === 1 ? client.former.keys() : named;
+    const [group] = named.length === 0 && client.former.size === 1 ? client.former.keys() : named;
     if (group === undefined || !(isProven(link, group) || this.isSettled(client, group))) return UNKNOWN;
     link.readFor = group;
     return { is: 'group', group };

@@ -52,6 +52,8 @@ export class NoteTable {
   readonly #changed = new Map<string, StartNote>();
   readonly #removed = new Map<string, StartNote>();
   readonly #changedFloors: FloorNote[] = [];
+  /** Every change replaces this map. */
+  #results = new Map<string, unknown>();
 
   private constructor(rows: readonly SqlRow[], nowMs: number) {
     this.nowMs = nowMs;
@@ -91,8 +93,17 @@ export class NoteTable {
 
   /** Returns the notes that a Fetch of the client can still change. */
   ofClient(client: NotedClient, topic: string, partition: number): StartNote[] {
-    const notes = this.#notes.get('client', client.client, topic, partition);
-    return notes.filter((note) => mayBeOf(note, client) && this.nowMs < openUntilMs(note));
+    return this.#notes.get('client', client.client, topic, partition).filter((note) => mayBeOf(note, client));
+  }
+
+  /**
+   * PERF: a thousand groups with one client id make a thousand equal requests, and each looks at all of their notes. So
+   * if `work` has changed nothing, its result serves the same `request` again, until the table changes.
+   */
+  reuse<Result>(request: readonly unknown[], work: () => Result): Result {
+    const [key, results] = [JSON.stringify(request), this.#results];
+    if (!results.has(key)) results.set(key, work());
+    return results.get(key) as Result;
   }
 
   floorsOfClient(client: NotedClient, topic: string, partition: number): FloorNote[] {
@@ -129,6 +140,7 @@ export class NoteTable {
   putFloor(note: FloorNote): void {
     this.#indexFloor(note);
     this.#changedFloors.push(note);
+    this.#results = new Map();
   }
 
   async save(sql: Sql): Promise<void> {
@@ -163,8 +175,10 @@ export class NoteTable {
   #index(old: StartNote, note: StartNote | undefined): void {
     const { groupDigest, client, topic, partition } = old;
     const [key, ofGroup] = [noteKeyOf(old), ['group', groupDigest, topic]];
-    for (const name of [[], ofGroup, [...ofGroup, partition], ['client', client, topic, partition]])
-      this.#notes.set(name, key, note);
+    for (const name of [[], ofGroup, [...ofGroup, partition]]) this.#notes.set(name, key, note);
+    const isOpen = note !== undefined && this.nowMs < openUntilMs(note);
+    this.#notes.set(['client', client, topic, partition], key, isOpen ? note : undefined);
+    this.#results = new Map();
   }
 
   #indexFloor(note: FloorNote): void {

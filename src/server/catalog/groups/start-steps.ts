@@ -183,23 +183,23 @@ function inheritedOffsetOf(table: NoteTable, { groupDigest }: Asker, asked: Aske
 }
 
 export function noteLookups(client: NotedClient, connection: string, lookups: readonly Lookup[]): NoteStep<LookedUp[]> {
-  return {
-    wanted: wantedOf(client, lookups),
-    run: (table) =>
-      lookups.map(({ topic, partition, logStart, end = -1 }) => {
-        const all = table.ofClient(client, topic, partition);
-        const after = all.map((note) => withAnswer(note, end, table.nowMs));
-        for (const [at, note] of after.entries()) if (note !== all[at]) table.put(note);
-        const notes = all.filter(awaitsStart);
-        for (const note of notes) {
-          const { [connection]: own, ...others } = note.lookups ?? {};
-          if (own === logStart || Object.keys(others).length >= LOOKUPS_PER_NOTE) continue;
-          table.put({ ...note, lookups: logStart === undefined ? others : { ...others, [connection]: logStart } });
-        }
-        const resumeOffset = resumeOffsetOf(table, client, topic, partition);
-        return { awaitsStart: notes.length > 0, resumeOffset, overtaken: recoveryOf(after, table.nowMs) };
-      }),
+  const lookUp = (table: NoteTable, { topic, partition, logStart, end = -1 }: Lookup): LookedUp => {
+    const notes = table.ofClient(client, topic, partition);
+    const after = notes.map((note) =>
+      awaitsStart(note) ? withLookup(note, connection, logStart) : withAnswer(note, end, table.nowMs),
+    );
+    for (const [at, note] of after.entries()) if (note !== notes[at]) table.put(note);
+    const resumeOffset = resumeOffsetOf(table, client, topic, partition);
+    return { awaitsStart: notes.some(awaitsStart), resumeOffset, overtaken: recoveryOf(after, table.nowMs) };
   };
+  return { wanted: wantedOf(client, lookups), run: (table) => lookups.map((lookup) => lookUp(table, lookup)) };
+}
+
+function withLookup(note: StartNote, connection: string, logStart: number | undefined): StartNote {
+  if (note.lookups?.[connection] === logStart) return note;
+  const { [connection]: _own, ...others } = note.lookups ?? {};
+  if (Object.keys(others).length >= LOOKUPS_PER_NOTE) return note;
+  return { ...note, lookups: logStart === undefined ? others : { ...others, [connection]: logStart } };
 }
 
 export function noteFetches(
@@ -207,28 +207,31 @@ export function noteFetches(
   fetches: readonly NotedFetch[],
   retentionMs: number | undefined,
 ): NoteStep<Checked[]> {
+  const check = (table: NoteTable, fetch: NotedFetch): Checked => {
+    const { nowMs } = table;
+    if (fetch.isFirst) noteStartForFloors(table, client, fetch);
+    const all = table.ofClient(client, fetch.topic, fetch.partition);
+    const closed = all.filter(isRenewedByWinnow).sort((a, b) => b.askedAtMs - a.askedAtMs);
+    for (const note of closed.slice(CLOSED_NOTES_MAX)) table.remove(note);
+    const notes = closed.length > CLOSED_NOTES_MAX ? table.ofClient(client, fetch.topic, fetch.partition) : all;
+    const [unstarted, times] = [notes.filter(awaitsStart).length, { nowMs, retentionMs }];
+    const after = notes.map((note) =>
+      afterFetch(withRecovery(note, fetch, notes.length === 1, nowMs), fetch, unstarted, times),
+    );
+    for (const [at, note] of after.entries()) if (note !== notes[at]) table.put(note);
+    return {
+      due: after.filter((note) => isDue(note, nowMs)).map(noteKeyOf),
+      isUnsaved: after.some(
+        (note) => note.isMember && note.savedAtMs === undefined && nowMs < note.askedAtMs + RECHECKED_MS,
+      ),
+      overtaken: recoveryOf(after, nowMs),
+    };
+  };
   return {
     wanted: wantedOf(client, fetches),
+    // The connection matters only to a note that awaits its start, and a first Fetch changes every such note.
     run: (table) =>
-      fetches.map((fetch) => {
-        const { nowMs } = table;
-        if (fetch.isFirst) noteStartForFloors(table, client, fetch);
-        const closed = table.ofClient(client, fetch.topic, fetch.partition).filter(isRenewedByWinnow);
-        for (const note of closed.sort((a, b) => b.askedAtMs - a.askedAtMs).slice(CLOSED_NOTES_MAX)) table.remove(note);
-        const notes = table.ofClient(client, fetch.topic, fetch.partition);
-        const unstarted = notes.filter(awaitsStart).length;
-        const after = notes.map((note) =>
-          afterFetch(withRecovery(note, fetch, notes.length === 1, nowMs), fetch, unstarted, { nowMs, retentionMs }),
-        );
-        for (const [at, note] of after.entries()) if (note !== notes[at]) table.put(note);
-        return {
-          due: after.filter((note) => isDue(note, nowMs)).map(noteKeyOf),
-          isUnsaved: after.some(
-            (note) => note.isMember && note.savedAtMs === undefined && nowMs < note.askedAtMs + RECHECKED_MS,
-          ),
-          overtaken: recoveryOf(after, nowMs),
-        };
-      }),
+      fetches.map((fetch) => table.reuse([client, { ...fetch, connection: '' }], () => check(table, fetch))),
   };
 }
 

@@ -101,8 +101,14 @@ export class DueCommits {
   async #take(): Promise<void> {
     // A wait that begins during this poll may be for a note that the poll doesn't see yet.
     const waits = [...this.#waits];
-    const sendByMs = PROCESS_CLOCK.nowMs() + COMMIT_SENT_MS_MAX;
-    const found = await this.#keeper.run(takeDueCommits((id) => this.#connections.has(id), randomUUID()));
+    const step = takeDueCommits((id) => this.#connections.has(id), randomUUID());
+    // The time counts from the step itself, which may have queued behind thousands of others.
+    let sendByMs = 0;
+    const run: typeof step.run = (table) => {
+      sendByMs = PROCESS_CLOCK.nowMs() + COMMIT_SENT_MS_MAX;
+      return step.run(table);
+    };
+    const found = await this.#keeper.run({ ...step, run });
     if (found === undefined) return;
     for (const wait of waits) {
       if (wait.keys.some((key) => found.due.has(key))) continue;
