@@ -13,6 +13,4 @@ export interface HandledCall extends ViewCall {
   readonly groups?: GroupSide;
   readonly fetches?: FetchSide;
   readonly audit: ConnectionAudit | undefined;
-  /** Asks the broker for the names of the topic ids that `topicNamed` doesn't know. */
-  learnTopics(ids: readonly string[]): Promise<void>;
 }

@@ -422,10 +422,8 @@ export class Relay {
     const onEnd = (fault?: unknown): void => (fault === undefined ? this.endIfFinished() : this.end(fault));
     const confirmLogin = async (): Promise<unknown> => link!.isAccepted || this.requestTopics(this.request!, [], 4);
     const common = { keeper, clock, client, confirmLogin };
-    return {
-      groups: new GroupSide({ ...common, ask, whenIdle: (work) => turn.lend(work, isUsable, onEnd) }),
-      fetches: new FetchSide({ ...common, lendDuring: (waited) => turn.giveDuring(waited) }),
-    };
+    const groups = new GroupSide({ ...common, ask, whenIdle: (work) => turn.lend(work, isUsable, onEnd) });
+    return { groups, fetches: new FetchSide({ ...common, lendDuring: (waited) => turn.giveDuring(waited) }) };
   }
 
   private fetch(kind: 'Fetch' | 'ShareFetch', { version, body }: Request): Promise<ReplyParts> {

@@ -25,8 +25,8 @@ import { KAFKA_ERRORS } from '../../../connectors/kafka/protocol/error-codes.js'
 import { ifReadable } from '../../../connectors/kafka/protocol/message-reader.js';
 import { tryRequest } from '../../../connectors/remote/retries.js';
 import { keyOf } from '../fetch-messages.js';
-import type { HandledCall } from '../handled-call.js';
 import type { Request } from '../request.js';
+import type { ViewCall } from '../views/bases.js';
 import type { GroupConnection } from './due-commits.js';
 import { type FoundCommit, readCommits } from './group-commits.js';
 import { type ClientOfConnection, type GroupKeeper, TOPIC_NAME } from './group-keeper.js';
@@ -103,7 +103,7 @@ export class GroupSide implements GroupConnection {
   }
 
   /** Holds an OffsetCommit or TxnOffsetCommit until no commit of Winnow's on another connection can overwrite it. */
-  async noteOffsetCommit(call: HandledCall): Promise<void> {
+  async noteOffsetCommit(call: ViewCall): Promise<void> {
     const { keeper, clock } = this.options;
     const { name: api, body, version } = call.request;
     const isPlain = api === 'OffsetCommit';

@@ -25,6 +25,8 @@ export interface ViewCall {
   /** Sends another body under the request's header. That invalidates the buffer of the previous reply. */
   forward(body: Uint8Array): Promise<Buffer>;
   warn(view: StoredView, reason: string): void;
+  /** Asks the broker for the names of the topic ids that `topicNamed` doesn't know. */
+  learnTopics(ids: readonly string[]): Promise<void>;
 }
 
 type Described = Pick<TopicMetadata, 'name' | 'id' | 'error' | 'partitions' | 'operations'>;
