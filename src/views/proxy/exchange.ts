@@ -55,8 +55,8 @@ export interface FollowsFetches {
   noteFetch(call: FetchCall, request: FetchRequest): Promise<void> | undefined;
   /** The partitions of that Fetch which must get no records, because they wait for a commit, by `keyOf`. */
   readonly held: ReadonlySet<string>;
-  /** Call before sending the reply. `reply` lists the partitions in the request's order. */
-  noteReply(call: FetchCall, request: FetchRequest, reply: readonly ReplyTopic[]): void;
+  /** Call before sending the reply. `reply` lists the partitions in the request's order. May withhold an error. */
+  noteReply(call: FetchCall, request: FetchRequest, reply: readonly ReplyTopic[]): Promise<void> | undefined;
 }
 
 /**

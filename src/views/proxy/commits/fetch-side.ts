@@ -60,6 +60,12 @@ interface Reading {
   recovery?: NotedFetch['recovery'];
 }
 
+/** A partition of a reply that has OFFSET_OUT_OF_RANGE, and the offset that was asked for. */
+interface Refused {
+  readonly offset: number;
+  readonly answer: ReplyTopic['partitions'][number];
+}
+
 const NONE_HELD: ReadonlySet<string> = new Set();
 
 export class FetchSide implements FollowsFetches {
@@ -101,7 +107,8 @@ export class FetchSide implements FollowsFetches {
     return unsure && this.#hold(call, request, unsure);
   }
 
-  noteReply(call: FetchCall, request: FetchRequest, reply: readonly ReplyTopic[]): void {
+  noteReply(call: FetchCall, request: FetchRequest, reply: readonly ReplyTopic[]): Promise<void> | undefined {
+    let refused: Map<Reading, Refused> | undefined;
     for (const [at, named] of request.topics.entries()) {
       const readings = this.#readings.get(nameOf(call, named));
       if (readings === undefined) continue;
@@ -113,13 +120,29 @@ export class FetchSide implements FollowsFetches {
         if (!isOutOfRange) reading.hasMatch = true;
         else if (reading.overtaken !== undefined) reading.overtaken.noteError();
         else if (this.#recovers(call, reading.topic)) {
-          // The next Fetch gets the error, once the catalog knows of it.
           reading.overtaken = new Overtaken({ offset: Number(offset) }, this.#options.clock.nowMs());
           reading.recovery = 'begins';
-          Object.assign(reply[at]!.partitions[place]!, { error: KAFKA_ERRORS.none });
+          (refused ??= new Map()).set(reading, { offset: clamp(offset), answer: reply[at]!.partitions[place]! });
         }
       }
     }
+    return refused && this.#noteErrors(refused);
+  }
+
+  /** An error is sent only once the catalog knows of it. Otherwise the partition is held, and a later Fetch gets it. */
+  async #noteErrors(refused: ReadonlyMap<Reading, Refused>): Promise<void> {
+    const { keeper } = this.#options;
+    const fetches = Array.from(refused, ([reading, { offset }]) => this.#fetchOf(reading, offset));
+    const step = noteFetches(this.#noted, fetches, keeper.retentionMs);
+    const found = await tryRequest(AbortSignal.timeout(REPLY_HELD_MS_MAX), () => keeper.run(step));
+    for (const [at, [reading, { answer }]] of [...refused].entries()) {
+      if (found?.[at]!.due.length === 0) reading.recovery = undefined;
+      else Object.assign(answer, { error: KAFKA_ERRORS.none });
+    }
+  }
+
+  #fetchOf({ topic, partition, isFirst, listedEnd, recovery }: Reading, offset: number): NotedFetch {
+    return { topic, partition, isFirst, isListed: offset === listedEnd, offset, connection: this.#id, recovery };
   }
 
   /**
@@ -178,7 +201,7 @@ export class FetchSide implements FollowsFetches {
       const isBusy = reading.hasMatch && !reading.isFirst && reading.recovery === undefined;
       if (isBusy) matched.push(reading);
       if (needsNoCheck || isBusy) Object.assign(reading, { checkAtMs: clock.nowMs() + renewMs, recovery: undefined });
-      else checked.set(reading, Math.max(Math.min(Number(asked.offset), Number.MAX_SAFE_INTEGER), 0));
+      else checked.set(reading, clamp(asked.offset));
       reading.hasMatch = false;
     }
     if (matched.length > 0) keeper.run(noteMatches(this.#noted, matched, renewMs)).catch(keeper.options.onFault);
@@ -197,9 +220,7 @@ export class FetchSide implements FollowsFetches {
   #check(offsets: ReadonlyMap<Reading, number>): void {
     const { keeper, clock } = this.#options;
     const { retentionMs } = keeper;
-    const fetches = Array.from(offsets, ([{ topic, partition, isFirst, listedEnd, recovery }, offset]) => {
-      return { topic, partition, isFirst, isListed: offset === listedEnd, offset, connection: this.#id, recovery };
-    });
+    const fetches = Array.from(offsets, ([reading, offset]) => this.#fetchOf(reading, offset));
     const noting = keeper.run(noteFetches(this.#noted, fetches, retentionMs)).catch(keeper.options.onFault);
     for (const [at, [reading, offset]] of [...offsets].entries()) {
       const wait = async (): Promise<void> => {
@@ -235,6 +256,10 @@ export class FetchSide implements FollowsFetches {
     this.#readings.set(topic, (this.#readings.get(topic) ?? new Map<number, Reading>()).set(partition, reading));
     return reading;
   }
+}
+
+function clamp(offset: bigint): number {
+  return Math.max(Math.min(Number(offset), Number.MAX_SAFE_INTEGER), 0);
 }
 
 function followReset(reading: Reading, asked: RequestedPartition): void {

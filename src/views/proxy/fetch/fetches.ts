@@ -172,7 +172,8 @@ export class Fetches {
     const leastMs = pace.noteReply(readOn.isAtEnd(served), readOn.isFruitless(served));
     if (leastMs > 0) await timed.idle(leastMs);
     const topics = buildReplyTopics(readOn, outcome, needsOwnWatermark(call, request));
-    call.commits?.noteReply(call, request, topics);
+    const noting = call.commits?.noteReply(call, request, topics);
+    if (noting !== undefined) await timed.waiting(noting);
     const endpoints = told && (await advertise(told, call));
     const ofRatesMs = throttle.end(call, topics);
     // The throttle time reveals a view's traffic, so a reader that gets an error, such as "forbidden", isn't told it.

@@ -175,7 +175,7 @@ export class Connection {
       if (isEmpty) await time.sleep(this.#world.random.below(FETCH_WAIT_MS));
       const found = partitions.map(read);
       const replies = found.map(replyTo);
-      this.#fetches.noteReply(call, request, [{ partitions: replies }]);
+      await this.#fetches.noteReply(call, request, [{ partitions: replies }]);
       return found.map((one, at) => (one === 'out of range' && replies[at]!.error === 0 ? 'held' : one));
     });
   }
