@@ -36,7 +36,8 @@ export function withRecovery(note: StartNote, fetch: NotedFetch, isAlone: boolea
     const answers = note.hasGrace ? ([offset + 1, Number.MAX_SAFE_INTEGER] as const) : note.overtaken?.answers;
     return { ...note, overtaken: { offset, answers, untilMs: nowMs + NOTE_OPEN_MS } };
   }
-  if (recovery !== 'ends' || !isRecovering(note, nowMs)) return note;
+  if (recovery !== 'ends') return note;
+  if (!isRecovering(note, nowMs)) return note.isBelowLog ? { ...note, isBelowLog: false } : note;
   const [lowest, highest] = note.overtaken!.answers ?? [offset, offset];
   if (highest <= offset) return { ...note, isBelowLog: false, overtaken: undefined };
   // Java may have committed its position in between, so the commit is due for a check.

@@ -109,7 +109,8 @@ function answer(table: NoteTable, fetch: OffsetFetch, asked: AskedPartition): nu
   const undone = isRunning ? undefined : undoneResetOf(trusted, commit ?? -1, log?.start ?? 0);
   if (undone !== undefined) unsaved.push(undone.offset);
   // A reset goes on, also with another member, until the group has committed something else.
-  const isOver = (note: StartNote): boolean => !isRunning && !undone && (commit ?? -1) > note.overtaken!.offset;
+  const isOver = ({ overtaken }: StartNote): boolean =>
+    !isRunning && !undone && (overtaken!.untilMs === 0 || (commit ?? -1) > overtaken!.offset);
   const resets = trusted.filter((note) => note.overtaken !== undefined);
   forgetResets(table, resets.filter(isOver));
   const overtaken = undone ?? resets.find((note) => !isOver(note) && (note === own || isMember))?.overtaken;
