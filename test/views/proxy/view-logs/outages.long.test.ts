@@ -6,6 +6,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { EpochGuard } from '../../../../src/server/catalog/epochs.js';
 import { Refusal } from '../../../../src/core/error-codes.js';
 import { WAIT_STUCK_MS } from '../../../../src/core/limits/status-limits.js';
+import { GRACE_START_MS } from '../../../../src/core/limits/start-limits.js';
 import { KAFKA_ERRORS } from '../../../../src/connectors/kafka/protocol/error-codes.js';
 import { LIST_OFFSETS } from '../../../../src/connectors/kafka/protocol/messages.js';
 import { OPERATIONS } from '../../../../src/connectors/kafka/protocol/operations.js';
@@ -59,6 +60,9 @@ describe('with catalog.grace', () => {
     base.write('aba');
     const [ordinary, ...guarded] = await Promise.all([name, ...names].map((view) => stage.open({ [view]: 0 })));
     expect(await endOf(ordinary!)).toMatchObject({ error: 0, offset: 3 });
+    // A connection's first Fetch waits for a while during the grace period.
+    await pollLong(stage, ordinary!, ...guarded);
+    stage.skipTime(GRACE_START_MS);
     expect(await ordinary!.read(2)).toEqual([0, 2]);
     await pollLong(stage, ordinary!, ...guarded);
     for (const reader of guarded) {
