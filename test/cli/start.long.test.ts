@@ -108,10 +108,9 @@ it('has one whole cache after parallel starts, and mends it after damage', async
   const { ino } = statSync(file);
   expect(await watch(GREP, env)).toMatchObject(FOUND);
   expect(statSync(file).ino).toBe(ino);
-  writeFileSync(
-    file,
-    readFileSync(file).map((byte, at) => (at > 100_000 && at % 997 === 0 ? ~byte : byte)),
-  );
+  const damaged = readFileSync(file).map((byte, at) => (at > 100_000 && at % 997 === 0 ? ~byte : byte));
+  writeFileSync(file, damaged);
   expect(await watch(GREP, env)).toMatchObject(FOUND);
-  expect(statSync(file).ino).not.toBe(ino);
+  // A start may replace the file twice, and the file system may then give it its old inode again.
+  expect(readFileSync(file).equals(damaged)).toBe(false);
 });
