@@ -106,7 +106,7 @@ function markAt(bytes: Uint8Array, start: number, end: number): Compression | un
   return mark.name;
 }
 
-/** Raw Snappy has no mark, so check that its elements add up to its length prefix (`segment/portable/snappy.ts`). */
+/** Raw Snappy has no mark, so check that its elements add up to its length prefix. */
 function isSnappyBlock(bytes: Uint8Array, start: number, end: number): boolean {
   let at = start;
   let total = 0;

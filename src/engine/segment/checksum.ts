@@ -5,13 +5,13 @@
  * bigint. Winnow's WebAssembly module (the kernel) takes a tenth of that time, so `Checksums` uses the kernel for bytes
  * that are in its memory.
  */
+import type * as Crc from '@node-rs/crc32';
+import type * as XxHash from '@node-rs/xxhash';
 import type { Kernel } from '../../core/kernel.js';
 import { nativeLibrary } from './native-library.js';
-import { crc32, crc32c } from './portable/crc.js';
-import { xxh64 } from './portable/xxh3.js';
 
-const crc = nativeLibrary('@node-rs/crc32', { crc32, crc32c });
-const xxHash = nativeLibrary('@node-rs/xxhash', { xxh3: { xxh64 } });
+const crc = nativeLibrary<typeof Crc>('@node-rs/crc32');
+const xxHash = nativeLibrary<typeof XxHash>('@node-rs/xxhash');
 
 /** Returns the XxHash3-64, with seed 0, of `bytes[start, end)`. It also works on shared memory. */
 export function xxh3Of(bytes: Uint8Array, start: number, end: number): bigint {

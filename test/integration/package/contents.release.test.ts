@@ -1,14 +1,11 @@
 /**
  * The tarball's contents, and that they run. It needs no registry: the tarball is unpacked by hand, beside the required
- * dependencies from this checkout, as `--omit=optional` would install them. `install.release.test.ts` uses npm itself.
+ * dependencies from this checkout. `install.release.test.ts` uses npm itself.
  */
-import { chmodSync, cpSync, existsSync, mkdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
+import { chmodSync, existsSync, mkdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { beforeAll, expect, it } from 'vitest';
 import { itNamesMissingDriverIn, itWorksIn, MANIFEST, PACK_MS_MAX, Project, ROOT, SCAN, succeeds } from './project.js';
-
-/** These are copied, not linked, so that they don't find their optional binaries in the checkout. */
-const NATIVE = ['@node-rs/crc32', '@node-rs/xxhash', 'lz4-napi', 'snappy'];
 
 const project = new Project();
 const installed = (path: string): string => project.path(join('node_modules/winnow', path));
@@ -30,10 +27,7 @@ beforeAll(async () => {
   chmodSync(installed(MANIFEST.bin.winnow), 0o755);
   link(installed(MANIFEST.bin.winnow), '.bin/winnow');
   for (const name of Object.keys(MANIFEST.dependencies)) {
-    if (MANIFEST.bundleDependencies.includes(name)) continue;
-    const library = join(ROOT, 'node_modules', name);
-    if (NATIVE.includes(name)) cpSync(library, project.path(`node_modules/${name}`), { recursive: true });
-    else link(library, name);
+    if (!MANIFEST.bundleDependencies.includes(name)) link(join(ROOT, 'node_modules', name), name);
   }
 }, PACK_MS_MAX);
 

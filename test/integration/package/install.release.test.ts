@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { beforeAll, describe, expect } from 'vitest';
+import { beforeAll, describe, expect, it } from 'vitest';
 import { itHasTypesIn, itWorksIn, MANIFEST, PACK_MS_MAX, Project, ROOT, succeeds } from './project.js';
 
 /** Long enough for a slow registry and a build. */
@@ -38,8 +38,14 @@ describe('installed from the tarball', () => {
   describe('with --omit=optional', () => {
     const project = new Project();
     beforeAll(() => install(project, ['--omit=optional', tarball]), INSTALL_MS_MAX);
-    itWorksIn(project);
     itHasTypesIn(project);
+
+    it("says how to install the native code that Kafka's records need", async () => {
+      const file = join(ROOT, 'test/fixtures/kafka/magic1/00000000000000000000.log');
+      const { code, out, error } = await project.winnow(['grep', '--verify', 'true', file]);
+      expect({ code, out }).toEqual({ code: 2, out: '' });
+      expect(error).toContain('Install Winnow again without --omit=optional');
+    });
   });
 });
 

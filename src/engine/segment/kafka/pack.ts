@@ -13,20 +13,20 @@ const TIGHT_LEVEL = 6;
 
 type Pack = (records: Uint8Array) => Uint8Array | undefined;
 
-const snappy = nativeLibrary<{ compressSync?: Pack }>('snappy', {});
-const lz4 = nativeLibrary<{ compressFrameSync?: Pack }>('lz4-napi', {});
+const snappy = nativeLibrary<{ compressSync: Pack }>('snappy');
+const lz4 = nativeLibrary<{ compressFrameSync: Pack }>('lz4-napi');
 
 const PACK: readonly (Pack | undefined)[] = [
   undefined,
   (records) => packGzip(records, 1),
-  (records) => snappy().compressSync?.(records),
-  (records) => lz4().compressFrameSync?.(Buffer.from(records.buffer, records.byteOffset, records.length)),
+  (records) => snappy().compressSync(records),
+  (records) => lz4().compressFrameSync(Buffer.from(records.buffer, records.byteOffset, records.length)),
   (records) => packZstd(records, 1),
 ];
 
 /**
  * Compresses with codec number `codec`. The result is valid until the next use of a codec. It is undefined if it
- * wouldn't be smaller, or if the codec's native library isn't installed.
+ * wouldn't be smaller.
  */
 export function packRecords(codec: number, records: Uint8Array): Uint8Array | undefined {
   const packed = PACK[codec]?.(records);

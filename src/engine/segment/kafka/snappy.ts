@@ -8,10 +8,9 @@
 import type { Kernel } from '../../../core/kernel.js';
 import type { FrameFault } from '../frame.js';
 import { nativeLibrary } from '../native-library.js';
-import { uncompressSync } from '../portable/snappy.js';
 import type { UnpackedBytes } from '../unpacked-bytes.js';
 
-const snappy = nativeLibrary('snappy', { uncompressSync });
+const snappy = nativeLibrary<{ uncompressSync(block: Uint8Array): Uint8Array }>('snappy');
 
 const FRAMING = [0x82, 0x53, 0x4e, 0x41, 0x50, 0x50, 0x59, 0x00];
 const FRAMING_BYTES = 16;
@@ -75,8 +74,10 @@ function unpackBlock(
     const from = bytes.byteOffset + start;
     return kernel.exports.unpackSnappy(from, end - start, into.byteOffset + to, length) === length;
   }
+  // A missing library is no fault of the batch, so the library is loaded outside the `try`.
+  const { uncompressSync } = snappy();
   try {
-    const block = snappy().uncompressSync(bytes.subarray(start, end));
+    const block = uncompressSync(bytes.subarray(start, end));
     into.set(block, to);
     return block.length === length;
   } catch {
