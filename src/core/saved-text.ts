@@ -16,18 +16,15 @@ export function savedText(bytes: Uint8Array): string | { readonly fault: string 
   const all = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
   const start = all.toString('hex', 0, 4);
   if (/^(fffe0000|0000feff)/.test(start)) return { fault: `is saved as UTF-32. ${SAVE}` };
-  if (/^(fffe|feff)/.test(start)) return utf16Text(all) ?? { fault: `is damaged UTF-16. ${SAVE}` };
   // Every other byte of ASCII text is zero.
   if (/^(00(?!00)..|(?!00)..00)/.test(start)) return { fault: `is UTF-16 without a byte order mark. ${SAVE}` };
-  if (isUtf8(all)) return all.toString().replace(/^\uFEFF/, '');
-  return { fault: `is not UTF-8: line ${firstBadLine(all)} may be in Windows-1252. ${SAVE}` };
-}
-
-/** Returns undefined if the last character is cut off, or half of a pair has no partner. */
-function utf16Text(bytes: Buffer): string | undefined {
-  if (bytes.length % 2 !== 0) return undefined;
-  const text = (bytes[0] === 0xff ? bytes : Buffer.from(bytes).swap16()).toString('utf16le', 2);
-  return /\p{Surrogate}/u.test(text) ? undefined : text;
+  const encoding = start.startsWith('fffe') ? 'utf-16le' : start.startsWith('feff') ? 'utf-16be' : 'utf-8';
+  try {
+    return new TextDecoder(encoding, { fatal: true }).decode(all);
+  } catch {
+    if (encoding !== 'utf-8') return { fault: `is damaged UTF-16. ${SAVE}` };
+    return { fault: `is not UTF-8: line ${firstBadLine(all)} may be in Windows-1252. ${SAVE}` };
+  }
 }
 
 function firstBadLine(bytes: Buffer): number {

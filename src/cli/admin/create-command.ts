@@ -27,7 +27,7 @@ export function createCommand(view: ViewStatus, revision: Revision): string {
 }
 
 /** Returns the flags that set these filter options. Omits a value that is the default in every filter language. */
-export function flagsOf(options: Readonly<Record<string, unknown>>): string[] {
+function flagsOf(options: Readonly<Record<string, unknown>>): string[] {
   return FILTER_OPTION_LIST.flatMap(({ name, flag, value: { kind }, default: byDefault }) => {
     const value = options[name];
     if (value === undefined || value === byDefault) return [];

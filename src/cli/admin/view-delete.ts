@@ -3,9 +3,7 @@
  * name on the broker, under which Kafka stores the offsets of the view's consumer groups.
  */
 import type { Command } from 'commander';
-import { listsIn } from '../../server/catalog/views/hiding.js';
 import type { View } from '../../client/view.js';
-import { hidesFields, rewritesRecords } from '../../core/options/filter-options.js';
 import { runningFinding } from '../../api/running-groups.js';
 import { commandText } from '../../core/shell-word.js';
 import { conditionsOf } from '../../api/view-health.js';
@@ -16,7 +14,7 @@ import { type CheckArguments, checkOptions, decide } from '../check/check-first.
 import { keyboardFor } from '../check/question.js';
 import { shown } from '../terminal-text.js';
 import { printWarnings } from '../warnings.js';
-import { createCommand, flagsOf } from './create-command.js';
+import { createCommand } from './create-command.js';
 import { type ServiceAccess, unless } from './service-command.js';
 
 export interface DeleteArguments extends CheckArguments {
@@ -42,7 +40,7 @@ export function deleteOptions(command: Command): Command {
 /** Deletes the view. Returns the reply that `--json` prints, and the lines to print otherwise. */
 export async function deleteView(call: DeleteCall): Promise<[reply: object, lines: string[]]> {
   const status = await checkedStatus(call);
-  const advice = status === undefined ? [] : await definitionAdvice(call, status);
+  const advice = status === undefined ? [] : definitionAdvice(status);
   const [reply, lines] = await deleteWithTopic(call, status);
   const isPaused = status !== undefined && conditionsOf(status).some(({ code }) => code === 'paused');
   const pause = `It was paused, but a new view delivers at once. To pause that: ${commandText('winnow view pause', [call.name])}`;
@@ -53,19 +51,8 @@ export async function deleteView(call: DeleteCall): Promise<[reply: object, line
  * Returns the command that recreates the view with the same definition. Deleting a view leaves its consumers' ACLs in
  * place, so a new view with the same name but a wider filter would show them data that they couldn't see before.
  */
-async function definitionAdvice({ winnow }: DeleteCall, view: ViewStatus): Promise<string[]> {
-  const { revision } = view;
-  if (revision === undefined) return [];
-  const again = `To make it again as it was: ${createCommand(view, revision)}`;
-  if (rewritesRecords(revision.beside)) return [again];
-  // A replica that runs Winnow 0.3.0 drops the options `keep`, `hide` and `hash` when it changes a view. So look for
-  // them in the earlier revisions of the view's own filter. `beside` holds a revision's options.
-  const hasPast = view.saved_filter === undefined && revision.revision > 1;
-  const revisions = hasPast ? await unless(winnow.filters.revisions(revision.filter_id)) : undefined;
-  const hiding = revisions?.find(({ beside }) => hidesFields(beside));
-  if (hiding === undefined) return [again];
-  const flags = flagsOf(listsIn(hiding.beside)).join(' ');
-  return [again, `An earlier definition hid fields. To hide them again, add: ${flags}`];
+function definitionAdvice(view: ViewStatus): string[] {
+  return view.revision === undefined ? [] : [`To make it again as it was: ${createCommand(view, view.revision)}`];
 }
 
 /**

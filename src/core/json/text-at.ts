@@ -1,5 +1,6 @@
 /** Finds a value in JSON text without parsing it, so that numbers keep every digit. The text must be valid JSON. */
 import type { Path } from '../record/path.js';
+import { closingQuote } from './json-levels.js';
 
 /** Returns the text of the value at `path`, or undefined if there is none. The last of two equal keys wins. */
 export function textAt(json: string | undefined, path: Path): string | undefined {
@@ -33,14 +34,6 @@ export function forEachChild(json: string, take: (step: string | number, text: s
       index += 1;
       start = at + 1;
     }
-  }
-}
-
-function closingQuote(json: string, opening: number): number {
-  for (let at = json.indexOf('"', opening + 1); ; at = json.indexOf('"', at + 1)) {
-    let backslashes = 0;
-    while (json[at - 1 - backslashes] === '\\') backslashes += 1;
-    if (backslashes % 2 === 0) return at;
   }
 }
 
