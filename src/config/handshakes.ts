@@ -102,8 +102,7 @@ export class Handshakes {
       const verdicts = new Map<string, boolean>();
       for (const [socket, chain] of this.#chains) {
         const key = Buffer.concat(chain).toString('latin1');
-        if (!verdicts.has(key)) verdicts.set(key, this.#revocations.admits(chain));
-        if (!verdicts.get(key)) socket.destroy();
+        if (!verdicts.getOrInsertComputed(key, () => this.#revocations.admits(chain))) socket.destroy();
       }
     }
     this.#context = context;

@@ -310,9 +310,7 @@ export class Partitions {
   }
 
   #cursor(partition: number): Cursor {
-    const cursor = this.#cursors.get(partition) ?? new Cursor(this.topic, partition, this.#query);
-    this.#cursors.set(partition, cursor);
-    return cursor;
+    return this.#cursors.getOrInsertComputed(partition, () => new Cursor(this.topic, partition, this.#query));
   }
 }
 

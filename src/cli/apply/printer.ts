@@ -76,10 +76,8 @@ export class Printer {
         continue;
       }
       const key = this.#dedupKey(heading, text);
-      const line = this.#lines.get(key) ?? `${headingOf('views', tenant.pattern)} ${text}`;
-      this.#lines.set(key, line);
-      if (!this.#findings.has(line)) this.#findings.set(line, new Set());
-      this.#findings.get(line)!.add(String(tenant.value));
+      const line = this.#lines.getOrInsertComputed(key, () => `${headingOf('views', tenant.pattern)} ${text}`);
+      this.#findings.getOrInsertComputed(line, () => new Set()).add(String(tenant.value));
     }
   }
 

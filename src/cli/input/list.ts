@@ -202,8 +202,7 @@ export class InputList {
 
   private store(root: StoreRoot): string {
     const key = JSON.stringify(root);
-    const name = this.storeNames.get(key) ?? `folder${this.storeNames.size}`;
-    this.storeNames.set(key, name);
+    const name = this.storeNames.getOrInsertComputed(key, () => `folder${this.storeNames.size}`);
     this.stores[name] = root;
     return name;
   }

@@ -74,8 +74,7 @@ function plainKey(open: () => KeyObject, setting: string, advice = ''): string |
 /** Opens a store, with a cache: that takes tenths of a second, and its certificate and key are read separately. */
 function openPkcs12(content: Buffer, password: string): KeyStore {
   const opened = openedByPassword(content);
-  if (!opened.has(password)) opened.set(password, readPkcs12(content, password));
-  return opened.get(password)!;
+  return opened.getOrInsertComputed(password, () => readPkcs12(content, password));
 }
 
 /** True for a keystore without a private key. Java accepts one, and then presents no client certificate. */

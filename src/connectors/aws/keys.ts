@@ -30,8 +30,7 @@ const SHARED = new Map<string, { kept?: CachedKeys | undefined; next?: Promise<C
 
 /** Throws an {@link AwsKeysFault}. */
 export async function awsKeys(region: string): Promise<HeldKeys> {
-  const shared = SHARED.get(region) ?? {};
-  SHARED.set(region, shared);
+  const shared = SHARED.getOrInsert(region, {});
   const old = shared.kept;
   let kept = old;
   if (kept === undefined || WALL_CLOCK.unixMs() >= kept.renewAtMs) {

@@ -147,12 +147,7 @@ function buildTree(paths: readonly Path[]): BuildNode[] {
     for (const step of path) {
       node.belowEnd = slot + 1;
       const children: Map<string | number, BuildNode> = typeof step === 'number' ? node.indexes : node.keys;
-      let child = children.get(step);
-      if (child === undefined) {
-        child = add(slot);
-        children.set(step, child);
-      }
-      node = child;
+      node = children.getOrInsertComputed(step, () => add(slot));
     }
     node.slot = slot;
     node.below = slot + 1;

@@ -173,11 +173,8 @@ export class PartRewriter {
 
   private rewriterOf(schema: WriterSchema): ValueRewriter {
     const { codecs } = this.setting;
-    let rewriter = this.bySchema.get(schema);
-    if (rewriter === undefined) {
-      rewriter = schema.family === 'avro' ? codecs.avro(schema) : codecs.protobuf(schema);
-      this.bySchema.set(schema, rewriter);
-    }
-    return rewriter;
+    return this.bySchema.getOrInsertComputed(schema, () =>
+      schema.family === 'avro' ? codecs.avro(schema) : codecs.protobuf(schema),
+    );
   }
 }

@@ -59,8 +59,7 @@ export function treeOf(list: ListName, paths: readonly ListedPath[], all: PathNo
     node.countsAsKept ||= countsAsKept;
     for (const [at, written] of path.steps.entries()) {
       const step = isName(written) && list !== 'keep' ? inLowerCase(written) : written;
-      if (!node.next.has(step)) node.next.set(step, newNode(path, at + 1));
-      node = node.next.get(step)!;
+      node = node.next.getOrInsertComputed(step, () => newNode(path, at + 1));
       node.countsAsKept ||= countsAsKept;
     }
     node.ending.push(path);

@@ -69,8 +69,7 @@ async function sampleKeys(
       for (const [at, end] of ends.entries()) {
         const key = Buffer.from(bytes.subarray(ends[at - 1] ?? 0, end));
         if (key.length === 0 || !counts.has(name)) continue;
-        const sample = samples.get(name) ?? { encodings: new Set(), isUsual: true };
-        samples.set(name, sample);
+        const sample = samples.getOrInsertComputed(name, () => ({ encodings: new Set(), isUsual: true }));
         sample.encodings.add(keyEncodingOf(key));
         sample.isUsual &&= usualPartitions(key, counts.get(name)!).includes(partition);
       }

@@ -61,8 +61,7 @@ export class Audit {
 
   /** Call it for each request or page, also if that has no records. */
   note(read: Read, records: number, counted: number = 0): void {
-    let key = this.#keys.get(read);
-    if (key === undefined) this.#keys.set(read, (key = JSON.stringify(withBoundedNames(read))));
+    const key = this.#keys.getOrInsertComputed(read, () => JSON.stringify(withBoundedNames(read)));
     const tally = this.#tallies.get(key) ?? this.#begin(key);
     tally.sinceMs ??= this.#options.wallClock.unixMs();
     tally.records += records;

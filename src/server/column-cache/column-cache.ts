@@ -144,8 +144,7 @@ export class ColumnCache {
     const byTopic = new Map<string, KeptSegment[]>();
     for (const segment of this.lru.segments.values()) {
       const key = JSON.stringify([segment.origin.stream, segment.origin.topic]);
-      if (!byTopic.has(key)) byTopic.set(key, []);
-      byTopic.get(key)!.push(segment);
+      byTopic.getOrInsert(key, []).push(segment);
     }
     const topics = [...byTopic.values()].map((segments) => {
       const { stream, topic } = segments[0]!.origin;

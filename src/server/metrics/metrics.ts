@@ -433,8 +433,7 @@ function histogramSeries(name: string, values: readonly RawValue[]): StatSeries[
   for (const { labels, value, metricName } of values) {
     const { le, ...rest } = texts(labels);
     const key = JSON.stringify(rest);
-    const one = series.get(key) ?? { labels: rest, count: 0, sum: 0, buckets: {} };
-    series.set(key, one);
+    const one = series.getOrInsertComputed(key, () => ({ labels: rest, count: 0, sum: 0, buckets: {} }));
     if (metricName === `${name}_count`) one.count = value;
     else if (metricName === `${name}_sum`) one.sum = value;
     else if (le !== undefined) one.buckets[le] = value;

@@ -114,8 +114,7 @@ export class RecordDescriber {
   }
 
   private metFor({ topic = this.deps.topic }: FoundRecord): Met {
-    if (!this.met.has(topic)) this.met.set(topic, this.deps.metIn(topic));
-    return this.met.get(topic);
+    return this.met.getOrInsertComputed(topic, () => this.deps.metIn(topic));
   }
 
   private async *fetch(wanted: DescribeReply['wanted'], met: Met): AsyncGenerator<Described, void, void> {

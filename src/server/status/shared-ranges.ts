@@ -52,6 +52,5 @@ export class SharedRanges {
 }
 
 function getOrCreate<Key, Value>(known: Map<Key, Value>, key: Key, find: () => Value): Value {
-  if (!known.has(key)) known.set(key, find());
-  return known.get(key)!;
+  return known.getOrInsertComputed(key, () => find());
 }

@@ -24,8 +24,7 @@ export class Openings {
 
   /** Calls `open` when a slot is free. Returns false, without calling it, if the broker proves unresponsive first. */
   async inTurn(broker: string, open: (hasWaited: boolean) => Promise<Attempt>): Promise<boolean> {
-    const queue = this.#queues.get(broker) ?? { opening: 0, answered: 0, waiting: [] };
-    this.#queues.set(broker, queue);
+    const queue = this.#queues.getOrInsertComputed(broker, () => ({ opening: 0, answered: 0, waiting: [] }));
     const mustWait = queue.opening === OPENINGS_MAX;
     if (!mustWait) queue.opening += 1;
     else if (!(await new Promise<boolean>((resolve) => queue.waiting.push(resolve)))) return false;

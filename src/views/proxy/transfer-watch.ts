@@ -40,8 +40,7 @@ export class TransferWatch {
   faultOf(transfer: Transfer, nowMs: number, isInTheWay: boolean): ConnectionFault | undefined {
     const { peer, moved } = transfer;
     const step = { atMs: nowMs, moved };
-    const progress = this.#seen.get(transfer) ?? { sinceMs: nowMs, step };
-    this.#seen.set(transfer, progress);
+    const progress = this.#seen.getOrInsertComputed(transfer, () => ({ sinceMs: nowMs, step }));
     if (moved - progress.step.moved >= TRANSFER_STEP_BYTES) progress.step = step;
     if (nowMs - progress.sinceMs >= this.#timeoutMs)
       return new ConnectionFault(`the ${peer} took longer than kafka.transfer_timeout for one message`);

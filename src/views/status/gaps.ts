@@ -212,7 +212,5 @@ function keyOf({ entry, id, partition }: FilteredPartition): string {
   const keys = lastKeysOf(entry);
   if (keys.id !== id) keys.byPartition.clear();
   keys.id = id;
-  let key = keys.byPartition.get(partition);
-  if (key === undefined) keys.byPartition.set(partition, (key = `${partition} ${id} ${versionOf(entry)}`));
-  return key;
+  return keys.byPartition.getOrInsertComputed(partition, () => `${partition} ${id} ${versionOf(entry)}`);
 }

@@ -274,12 +274,10 @@ function readerKey({ name, policy_generation }: StoredView, group: string): stri
 function walksOf(readers: readonly Reader[], deps: WalkDeps): MatchWalk[] {
   const byTopic = new Map<string, Map<number, MatchCursor[]>>();
   for (const { topic, cursors } of readers) {
-    const partitions = byTopic.get(topic) ?? new Map<number, MatchCursor[]>();
-    byTopic.set(topic, partitions);
+    const partitions = byTopic.getOrInsertComputed(topic, () => new Map<number, MatchCursor[]>());
     for (const [partition, cursor] of cursors.entries()) {
       if (cursor.isAtEnd) continue;
-      if (!partitions.has(partition)) partitions.set(partition, []);
-      partitions.get(partition)!.push(cursor);
+      partitions.getOrInsert(partition, []).push(cursor);
     }
   }
   return [...byTopic].flatMap(([topic, partitions]) =>

@@ -76,8 +76,7 @@ export class HostAcls {
   findConflict(user: string | undefined, address: string): string | undefined {
     const principal = user !== undefined && this.#principals.has(`User:${user}`) ? `User:${user}` : undefined;
     const key = `${address} ${principal}`;
-    if (!this.#conflicts.has(key)) this.#conflicts.set(key, this.#searchResources(principal, address));
-    return this.#conflicts.get(key);
+    return this.#conflicts.getOrInsertComputed(key, () => this.#searchResources(principal, address));
   }
 
   #searchResources(client: string | undefined, address: string): string | undefined {
@@ -106,8 +105,9 @@ export class HostAcls {
   /** Undefined if `host` is neither an address nor a network. Another authorizer than Kafka's may understand it. */
   #covers(host: string, address: string): boolean | undefined {
     if (host === '*') return true;
-    if (!this.#networks.has(host)) this.#networks.set(host, parseNetwork(host));
-    return this.#networks.get(host)?.check(address, isIP(address) === 6 ? 'ipv6' : 'ipv4');
+    return this.#networks
+      .getOrInsertComputed(host, () => parseNetwork(host))
+      ?.check(address, isIP(address) === 6 ? 'ipv6' : 'ipv4');
   }
 }
 

@@ -34,8 +34,7 @@ export class InputReports {
   of(topic: string | undefined): InputReport {
     const { run, input, whole, byTopic } = this;
     if (input.kind !== 'topic' || !this.hasSeveralTopics || topic === undefined) return whole;
-    if (!byTopic.has(topic)) byTopic.set(topic, new InputReport(run, originOfTopic(input, topic, run.hasOneInput)));
-    return byTopic.get(topic)!;
+    return byTopic.getOrInsertComputed(topic, () => new InputReport(run, originOfTopic(input, topic, run.hasOneInput)));
   }
 
   get isOpen(): boolean {

@@ -403,8 +403,7 @@ export class KafkaOffsetLookup implements OffsetLookup {
 }
 
 function groupsOn<Value>(topics: Map<string, Map<string, Value>>, topic: string): Map<string, Value> {
-  if (!topics.has(topic)) topics.set(topic, new Map());
-  return topics.get(topic)!;
+  return topics.getOrInsertComputed(topic, () => new Map());
 }
 
 /** Kafka refuses a request that names a partition twice. */

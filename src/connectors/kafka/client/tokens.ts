@@ -59,8 +59,7 @@ const NEEDS_ENCODED_SECRET = new WeakSet<TokenEndpoint>();
 /** Throws a {@link BrokerFault}. */
 export async function tokenFor({ source }: Pick<TokenLogin, 'source'>): Promise<BearerToken> {
   if ('file' in source) return { text: await tokenIn(source.file, 'token_file'), drop: () => false };
-  const shared = SHARED.get(source) ?? {};
-  SHARED.set(source, shared);
+  const shared = SHARED.getOrInsert(source, {});
   const old = shared.issued;
   if (old === undefined || PROCESS_CLOCK.nowMs() >= old.renewAtMs) {
     shared.next ??= request(source).finally(() => (shared.next = undefined));

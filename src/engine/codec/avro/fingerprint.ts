@@ -12,8 +12,7 @@ const known = new WeakMap<AvroSchema, Uint8Array>();
 
 /** Returns the eight bytes in the order of a prefix, lowest first. */
 export function fingerprintOf(schema: AvroSchema): Uint8Array {
-  if (!known.has(schema)) known.set(schema, new Fingerprint().of(schema.root));
-  return known.get(schema)!;
+  return known.getOrInsertComputed(schema, () => new Fingerprint().of(schema.root));
 }
 
 /** Hashes the canonical form piece by piece. With its full names, it can be much longer than the schema's text. */

@@ -313,11 +313,7 @@ class Planner {
    * Arranges to patch `word` with the address of the procedure for `type` at `node`. Only the first `write` is used.
    */
   private deferProcedure(word: number, type: AvroRecord, node: number, write: () => void): void {
-    let known = this.programs.get(type);
-    if (known === undefined) {
-      known = new Map();
-      this.programs.set(type, known);
-    }
+    const known = this.programs.getOrInsertComputed(type, () => new Map());
     let waiting = known.get(node);
     if (waiting === undefined) {
       waiting = { start: NONE, words: [], write };

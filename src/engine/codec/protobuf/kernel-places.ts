@@ -43,8 +43,7 @@ export class PathNode {
 
   private childAt(step: string | number): PathNode {
     const children: Map<string | number, PathNode> = typeof step === 'number' ? this.indexes : this.keys;
-    if (!children.has(step)) children.set(step, new PathNode());
-    return children.get(step)!;
+    return children.getOrInsertComputed(step, () => new PathNode());
   }
 }
 

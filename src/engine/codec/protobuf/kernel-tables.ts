@@ -96,9 +96,7 @@ export class MessageTables {
   /** Returns the shared table for messages of this type in which no filter reads a field, or 0 for null. */
   plain(message: ProtobufMessage | null): number {
     if (message === null) return 0;
-    const table = this.plainTables.get(message) ?? this.add(message, new Map());
-    this.plainTables.set(message, table);
-    return table;
+    return this.plainTables.getOrInsertComputed(message, () => this.add(message, new Map()));
   }
 
   /** Returns the address of a new table, in which the fields in `own` are overridden. */
@@ -132,9 +130,7 @@ export class MessageTables {
   }
 
   private partsOf(message: ProtobufMessage): SharedParts {
-    const parts = this.shared.get(message) ?? this.addParts(message);
-    this.shared.set(message, parts);
-    return parts;
+    return this.shared.getOrInsertComputed(message, () => this.addParts(message));
   }
 
   private addParts(message: ProtobufMessage): SharedParts {

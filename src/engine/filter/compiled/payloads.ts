@@ -211,8 +211,7 @@ function plainReadings<Schema extends FamilySchema>(
     // Of the readers of JSON, only `auto` is lenient.
     const rules = isLenient && { isLenient, ...(codec === 'json' && { isLenientJson: true }) };
     const limits = { maxPayloadBytes: deps.limits.maxPayloadBytes, maxDepth, ...rules, ...typing };
-    if (!walks.has(key)) walks.set(key, walkBy(deps.makeWalker(codec, paths, limits)));
-    return walks.get(key)!;
+    return walks.getOrInsertComputed(key, () => walkBy(deps.makeWalker(codec, paths, limits)));
   };
   const first = walkOf(least, areAllLenient);
   const slots = isAlone ? first.walker.slots : new Slots(paths.length);

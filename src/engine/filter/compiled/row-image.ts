@@ -93,8 +93,7 @@ function findHighCardinality(equalities: readonly (readonly Equality[])[]): bool
   const byPath = new Map<string, Set<string>>();
   const gather = ({ source, literals }: Equality): ReadonlySet<string> => {
     const key = source.from === 'payload' ? pathKey(source.path) : '';
-    const values = byPath.get(key) ?? new Set();
-    byPath.set(key, values);
+    const values = byPath.getOrInsertComputed(key, () => new Set());
     if (values.size <= ROW_LITERALS_MAX) for (const literal of literals) values.add(literalKey(literal));
     return values;
   };
@@ -196,8 +195,7 @@ class ImageWriter {
 
   private conditionWord(words: readonly number[]): number {
     const key = words.join();
-    if (!this.numbers.has(key)) this.numbers.set(key, this.conditions.push(words) - 1);
-    return NODE_CONDITION + 8 * this.numbers.get(key)!;
+    return NODE_CONDITION + 8 * this.numbers.getOrInsertComputed(key, () => this.conditions.push(words) - 1);
   }
 }
 

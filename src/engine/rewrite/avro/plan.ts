@@ -43,10 +43,7 @@ const plansOf = onceForEach<FieldRule, WeakMap<AvroType, Plan>>(() => new WeakMa
 
 /** Returns the cached plan. Its rule differs from `rule` if `fittedToType` has chosen a fallback for the type. */
 export function planOf(type: AvroType, rule: FieldRule): Plan {
-  const plans = plansOf(rule);
-  let plan = plans.get(type);
-  if (plan === undefined) plans.set(type, (plan = new Plan(type, fittedToType(rule, type))));
-  return plan;
+  return plansOf(rule).getOrInsertComputed(type, () => new Plan(type, fittedToType(rule, type)));
 }
 
 function partsOf({ type, rule }: Plan): Plan[] {

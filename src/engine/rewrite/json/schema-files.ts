@@ -86,8 +86,7 @@ export function propertiesOf(schemas: readonly JsonNode[]): Map<string, JsonNode
   for (const schema of schemas) {
     const properties = memberOf(schema, 'properties');
     for (const { key, value } of properties?.kind === 'object' ? properties.members : []) {
-      if (!byName.has(key.value)) byName.set(key.value, []);
-      byName.get(key.value)!.push(value);
+      byName.getOrInsert(key.value, []).push(value);
     }
   }
   return byName;

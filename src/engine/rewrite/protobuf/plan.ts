@@ -158,12 +158,8 @@ export class EntryPlan {
   }
 
   valueUnder(rule: FieldRule): FieldPlan {
-    let plan = this.valuePlans.get(rule);
-    if (plan === undefined) {
-      this.tree.count(this.rule);
-      this.valuePlans.set(rule, (plan = new FieldPlan(this.value, rule, null, this.tree)));
-    }
-    return plan;
+    if (!this.valuePlans.has(rule)) this.tree.count(this.rule);
+    return this.valuePlans.getOrInsertComputed(rule, () => new FieldPlan(this.value, rule, null, this.tree));
   }
 }
 

@@ -190,7 +190,6 @@ class Distinct<Item> {
   private readonly indexes = new Map<string, number>();
 
   indexOf(key: string, item: Item): number {
-    if (!this.indexes.has(key)) this.indexes.set(key, this.items.push(item) - 1);
-    return this.indexes.get(key)!;
+    return this.indexes.getOrInsertComputed(key, () => this.items.push(item) - 1);
   }
 }

@@ -80,8 +80,7 @@ export function headersByName(record: LogRecord): object {
   const byName = new Map<string, unknown[]>();
   for (const { key, value } of headersOf(record)) {
     const name = typeof key === 'string' ? key : `base64:${base64Of(key)}`;
-    if (!byName.has(name)) byName.set(name, []);
-    byName.get(name)!.push(shownValue(value));
+    byName.getOrInsert(name, []).push(shownValue(value));
   }
   return Object.fromEntries(Array.from(byName, ([name, values]) => [name, values.length === 1 ? values[0] : values]));
 }

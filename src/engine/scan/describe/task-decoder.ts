@@ -16,8 +16,7 @@ export function decoderOfTask(
   compiler: ScanCompiler,
   { filter, schemas }: Pick<DescribeTask, 'filter' | 'schemas'>,
 ): RecordDecoder {
-  if (!caches.has(compiler)) caches.set(compiler, new RecentlyUsed(DECODERS_MAX, Infinity));
-  const decoders = caches.get(compiler)!;
+  const decoders = caches.getOrInsertComputed(compiler, () => new RecentlyUsed(DECODERS_MAX, Infinity));
   const key = domainDigest('winnow.decoder', `${compiler.schemaCache.seenBy(schemas).key}\n${JSON.stringify(filter)}`);
   const decoder = decoders.get(key)?.deref() ?? createMatchDecoder(compiler, filter, schemas);
   decoders.set(key, new WeakRef(decoder), 0);

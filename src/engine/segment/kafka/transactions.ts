@@ -46,9 +46,7 @@ export class AbortedBatches {
     for (const transaction of aborted) {
       // The scan's spec crosses threads as MessagePack, which decodes a small bigint as a number.
       const producerId = BigInt(transaction.producerId);
-      const known = this.#byProducer.get(producerId);
-      if (known === undefined) this.#byProducer.set(producerId, [transaction]);
-      else known.push(transaction);
+      this.#byProducer.getOrInsert(producerId, []).push(transaction);
     }
     for (const known of this.#byProducer.values()) known.sort((a, b) => a.firstOffset - b.firstOffset);
   }
@@ -77,9 +75,7 @@ export class OpenTransactions {
 
   constructor(aborted: readonly AbortedFrom[]) {
     for (const { producerId, firstOffset } of aborted.toSorted((one, other) => other.firstOffset - one.firstOffset)) {
-      const known = this.#open.get(BigInt(producerId));
-      if (known === undefined) this.#open.set(BigInt(producerId), [firstOffset]);
-      else known.push(firstOffset);
+      this.#open.getOrInsert(BigInt(producerId), []).push(firstOffset);
     }
   }
 

@@ -37,8 +37,7 @@ class Index<Row> {
   }
 
   set(name: readonly (string | number)[], key: string, row: Row | undefined): void {
-    const list = this.#lists.get(name.join(' ')) ?? new Map<string, Row>();
-    this.#lists.set(name.join(' '), list);
+    const list = this.#lists.getOrInsertComputed(name.join(' '), () => new Map<string, Row>());
     if (row === undefined) list.delete(key);
     else list.set(key, row);
   }
@@ -102,8 +101,7 @@ export class NoteTable {
    */
   reuse<Result>(request: readonly unknown[], work: () => Result): Result {
     const [key, results] = [JSON.stringify(request), this.#results];
-    if (!results.has(key)) results.set(key, work());
-    return results.get(key) as Result;
+    return results.getOrInsertComputed(key, () => work()) as Result;
   }
 
   floorsOfClient(client: NotedClient, topic: string, partition: number): FloorNote[] {

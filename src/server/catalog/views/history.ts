@@ -156,8 +156,9 @@ async function readHistory(sql: Sql, view: ViewName): Promise<HistoryEntry[]> {
   return Promise.all(
     entries.map(async ({ bound_at_micros: _at, policy_generation: _generation, ...entry }): Promise<HistoryEntry> => {
       const key = `${entry.filter_id} ${entry.revision}`;
-      if (!revisions.has(key)) revisions.set(key, sql.rows(SELECT_REVISION, entry.filter_id, entry.revision));
-      const [row] = await revisions.get(key)!;
+      const [row] = await revisions.getOrInsertComputed(key, () =>
+        sql.rows(SELECT_REVISION, entry.filter_id, entry.revision),
+      );
       return row === undefined ? { ...entry, dropped: true } : { ...entry, definition: revisionOf(row) };
     }),
   );

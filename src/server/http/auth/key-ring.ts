@@ -60,8 +60,7 @@ export class KeyRing {
   /** Returns the caller with its current grants, or `undefined` if its key was removed. */
   current(caller: Caller): Caller | undefined {
     if (isMember(caller)) {
-      if (!this.members.has(caller)) this.members.set(caller, this.withRights(caller));
-      return this.members.get(caller);
+      return this.members.getOrInsertComputed(caller, () => this.withRights(caller));
     }
     if (!('sha256' in caller)) return caller;
     const { identity, sha256 } = caller as ApiKey;

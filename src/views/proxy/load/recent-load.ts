@@ -129,8 +129,7 @@ export class RecentLoad {
       for (const reading of readings.values()) {
         const cost = reading.entry && this.#costOf?.(reading.entry);
         if (cost === undefined) continue;
-        if (!readersOf.has(cost)) readersOf.set(cost, []);
-        readersOf.get(cost)!.push(reading);
+        readersOf.getOrInsert(cost, []).push(reading);
       }
     }
     for (const [cost, readers] of readersOf) {

@@ -112,8 +112,7 @@ function groupIntoFetches(checks: readonly Check[]): JointCheck[] {
     const { version, position } = check;
     const { isCommitted } = position;
     const kind = `${version} ${isCommitted}`;
-    const joints = byKind.get(kind) ?? [];
-    byKind.set(kind, joints);
+    const joints = byKind.getOrInsert(kind, []);
     const entry = buildFetchEntry(check);
     const key = keyOf(entry);
     let joint = joints.find(({ fetchEntries }) =>
@@ -121,8 +120,7 @@ function groupIntoFetches(checks: readonly Check[]): JointCheck[] {
     );
     if (joint === undefined && joints.length === CHECK_FETCHES_MAX) continue;
     if (joint === undefined) joints.push((joint = { version, isCommitted, fetchEntries: new Map() }));
-    if (!joint.fetchEntries.has(key)) joint.fetchEntries.set(key, { entry, checks: [] });
-    joint.fetchEntries.get(key)!.checks.push(check);
+    joint.fetchEntries.getOrInsertComputed(key, () => ({ entry, checks: [] })).checks.push(check);
   }
   return [...byKind.values()].flat();
 }

@@ -139,8 +139,7 @@ export class ViewLogs {
       const position = new FetchPosition(reader, base, sent, isCommitted, read);
       reader.setPosition(sent.index, position);
       read.add(partition, reader, position);
-      const ofBase = unchecked.get(base) ?? { positions: [], replaced: [] };
-      unchecked.set(base, ofBase);
+      const ofBase = unchecked.getOrInsertComputed(base, () => ({ positions: [], replaced: [] }));
       ofBase.positions.push(position);
       if (before === undefined) connection.positionCount += 1;
       if (before !== undefined && !before.isSoughtBack(sent)) {

@@ -193,8 +193,7 @@ class RuleWalk {
   }
 
   private members(before: FieldRule, after: FieldRule, { part, steps, isAsListed }: FieldLocation): boolean {
-    const seen = this.seen.get(before) ?? new Map<FieldRule, boolean>();
-    this.seen.set(before, seen);
+    const seen = this.seen.getOrInsertComputed(before, () => new Map<FieldRule, boolean>());
     if (seen.has(after)) return seen.get(after)!;
     // `**` leads back to this pair, whose gains are noted on this first visit.
     seen.set(after, false);

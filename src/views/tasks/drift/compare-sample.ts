@@ -67,8 +67,10 @@ export function compareSample({ compiler, cursor, deps: { clock } }: SliceRunner
     if (tenantAt === undefined)
       return [{ verdict: decideVerdict(observeField(records, field), { ...field, kinds, earlier: records }) }];
     const key = JSON.stringify(tenantAt);
-    if (!tenantsAt.has(key)) tenantsAt.set(key, findTenants(records, tenantAt));
-    return judgeTenants(records, field, kinds, [tenantAt, tenantsAt.get(key)!]);
+    return judgeTenants(records, field, kinds, [
+      tenantAt,
+      tenantsAt.getOrInsertComputed(key, () => findTenants(records, tenantAt)),
+    ]);
   };
   const verdicts: FieldVerdicts[] = [];
   let endsAtMs = Infinity;

@@ -64,8 +64,7 @@ export class DecodedRecord {
   /** The member names of the object at a path, normalized by `bareName`. */
   bareNamesAt(place: RecordFieldPath): ReadonlySet<string> {
     const value = this.at(place);
-    if (!this.#bareNames.has(value)) this.#bareNames.set(value, new Set(this.namesAt(place).map(bareName)));
-    return this.#bareNames.get(value)!;
+    return this.#bareNames.getOrInsertComputed(value, () => new Set(this.namesAt(place).map(bareName)));
   }
 
   namesAt(place: RecordFieldPath): string[] {

@@ -245,8 +245,7 @@ function groupByShape(all: readonly FieldObservation[], place: RecordFieldPath):
     const { record, fault, needsSuccessor } = sight;
     const names = levels.map((level) => record.namesAt(level).join());
     const shape = `${fault} ${needsSuccessor} ${record.typeName} ${names.join(' ')}`;
-    if (!shapes.has(shape)) shapes.set(shape, []);
-    shapes.get(shape)!.push(sight);
+    shapes.getOrInsert(shape, []).push(sight);
   }
   return [...shapes.values()];
 }

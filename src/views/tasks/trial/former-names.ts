@@ -136,8 +136,7 @@ export class VersionComparer {
           const isRenamed = new Set(texts).size > 1;
           // A schema doesn't show whether a path exists inside a map or a JSON string. Only records do.
           if (!isRenamed && spellings.every(({ isGuessed }) => isGuessed)) continue;
-          const history = histories.get(index) ?? { isRenamed, delivered: new Set() };
-          histories.set(index, history);
+          const history = histories.getOrInsertComputed(index, () => ({ isRenamed, delivered: new Set() }));
           history.isRenamed ||= isRenamed;
           for (const [at, { rule }] of list === 'keep' ? [] : spellings.entries())
             if (rule.action === 'keep' || rule.action === 'enter') history.delivered.add(texts[at]!);
@@ -178,8 +177,7 @@ class SameField {
 
   below(step: Step, isExact: boolean): SameField[] {
     const key = JSON.stringify([step, isExact]);
-    if (!this.known.has(key)) this.known.set(key, this.find(step, isExact));
-    return this.known.get(key)!;
+    return this.known.getOrInsertComputed(key, () => this.find(step, isExact));
   }
 
   private find(step: Step, isExact: boolean): SameField[] {

@@ -94,16 +94,14 @@ class Level {
     this.names = [...new Set(this.all.filter(({ isKey }) => !isKey).map(({ name }) => name))];
     for (const member of this.all) {
       for (const name of [member.name, ...(member.aliases ?? [])].map(inLowerCase)) {
-        if (!this.members.has(name)) this.members.set(name, []);
-        this.members.get(name)!.push(member);
+        this.members.getOrInsert(name, []).push(member);
       }
     }
   }
 
   below(step: Step, isExact: boolean): Level | undefined {
     const key = isName(step) ? (isExact ? `=${step}` : `~${inLowerCase(step)}`) : step;
-    if (!this.known.has(key)) this.known.set(key, this.find(step, isExact));
-    return this.known.get(key);
+    return this.known.getOrInsertComputed(key, () => this.find(step, isExact));
   }
 
   private find(step: Step, isExact: boolean): Level | undefined {

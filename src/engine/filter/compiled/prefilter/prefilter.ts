@@ -144,8 +144,7 @@ export class PassPrefilter implements Prefilter {
     const validates = this.validates || isBareDatum(formats[0]!, payloadStart);
     const walk = validates && schema !== undefined ? this.validatingWalk(schema) : undefined;
     if (validates && encoding !== 'json' && walk === undefined) return false;
-    const plan = this.plans.get(schema ?? this) ?? { sample: [] };
-    this.plans.set(schema ?? this, plan);
+    const plan = this.plans.getOrInsertComputed(schema ?? this, () => ({ sample: [] }));
     if (plan.clauses === undefined) {
       plan.sample.push(Buffer.from(bytes.subarray(payloadStart, Math.min(payloadEnd, payloadStart + SAMPLE_BYTES))));
       const sampled = plan.sample.reduce((sum, { length }) => sum + length, 0);

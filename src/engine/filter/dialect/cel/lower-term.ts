@@ -243,8 +243,7 @@ class TermLowering {
 
   private indexOf(input: TermInput): number {
     const key = JSON.stringify(input.from === 'payload' ? [input.path, input.isBytes] : input);
-    if (!this.indexes.has(key)) this.indexes.set(key, this.inputs.push(input) - 1);
-    return this.indexes.get(key)!;
+    return this.indexes.getOrInsertComputed(key, () => this.inputs.push(input) - 1);
   }
 }
 

@@ -237,8 +237,7 @@ class MistakeWalk {
 
   private header(node: CelNode): void {
     const key = textOf(node)!;
-    const known = this.keys.get(key.toLowerCase()) ?? key;
-    this.keys.set(key.toLowerCase(), known);
+    const known = this.keys.getOrInsert(key.toLowerCase(), key);
     if (known !== key)
       this.warn(
         node,

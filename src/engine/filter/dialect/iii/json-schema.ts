@@ -102,8 +102,7 @@ export class JsonSchema {
 
   /** Returns the schema behind a reference or wrapper, the name of a construct that we don't follow, or undefined. */
   private behind(schema: JsonObject): JsonNode | string | undefined {
-    if (!this.wrapped.has(schema)) this.wrapped.set(schema, this.findWrapped(schema, this.keywordsOf(schema)));
-    return this.wrapped.get(schema);
+    return this.wrapped.getOrInsertComputed(schema, () => this.findWrapped(schema, this.keywordsOf(schema)));
   }
 
   private findWrapped(schema: JsonObject, keywords: Keywords): JsonNode | string | undefined {
@@ -155,12 +154,10 @@ export class JsonSchema {
 
   /** Returns an object's members by name. As in most JSON parsers, the last of a repeated name wins. */
   private keywordsOf(object: JsonObject): Keywords {
-    let keywords = this.keywords.get(object);
-    if (keywords === undefined) {
-      keywords = new Map(object.members.map(({ key, value }) => [key.value, value]));
-      this.keywords.set(object, keywords);
-    }
-    return keywords;
+    return this.keywords.getOrInsertComputed(
+      object,
+      () => new Map(object.members.map(({ key, value }) => [key.value, value])),
+    );
   }
 }
 

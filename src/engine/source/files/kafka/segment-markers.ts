@@ -80,8 +80,7 @@ export class SegmentMarkers {
     const outcome = walk.isControl && walk.isTransactional ? walk.outcome : undefined;
     if (outcome === undefined) return;
     const { producerId, firstOffset } = walk;
-    if (!this.byProducer.has(producerId)) this.byProducer.set(producerId, []);
-    this.byProducer.get(producerId)!.push(outcome === 'abort' ? -firstOffset : firstOffset);
+    this.byProducer.getOrInsert(producerId, []).push(outcome === 'abort' ? -firstOffset : firstOffset);
     this.count += 1;
   }
 }

@@ -275,7 +275,6 @@ function cached<Key, Result>(make: (key: Key) => Result): (key: Key) => Result {
   const results = new Map<Key, Result>();
   return (key) => {
     if (results.size > 4 * FIXES_MAX) results.clear();
-    if (!results.has(key)) results.set(key, make(key));
-    return results.get(key)!;
+    return results.getOrInsertComputed(key, () => make(key));
   };
 }
