@@ -52,7 +52,6 @@ describe('the documentation', () => {
   it('gives scans of many filters their limits', () => {
     const section = sectionOf(HTTP, 'Many filters in one scan');
     expect(section).toContain(`up to ${limits.FILTERS_PER_SCAN_MAX.toLocaleString('en')} filters`);
-    expect(section).toContain(`At most ${limits.PATTERNS_PER_SCAN_MAX} different`);
     expect(section).toContain(`${limits.FILTER_TEXTS_BYTES_MAX / 1024 ** 2} MiB of filter text`);
   });
 

@@ -27,8 +27,11 @@ export const DECODED_SPECS_BYTES_MAX = 32 * MIB;
 /** The entries in each cache of specs, filter lists and scan programs: the default limit of concurrent scans. */
 export const SCANS_CACHED_MAX = 64;
 
-/**
- * A program that hasn't run for this long may be evicted. A program's size leaves out its regex instances, about 1 MiB
- * each, because all programs that do run must fit.
- */
+/** A program that hasn't run for this long may be evicted. */
 export const PROGRAM_IDLE_MS = 60_000;
+
+/**
+ * The WebAssembly memory of one thread's compiled regexes and their search caches, which is outside the heap. This is
+ * the default of `rustRegexEngine`'s `memoryBytesMax`.
+ */
+export const REGEX_MEMORY_BYTES_MAX = 96 * MIB;

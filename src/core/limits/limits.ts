@@ -92,7 +92,7 @@ export const LITERAL_BYTES_MAX = 1024;
 /** Pattern of a text match in UTF-8 bytes; the only bound of a glob's size. */
 export const PATTERN_BYTES_MAX = 1024;
 
-/** `glob` and `regex` leaves in one filter. Each regex is an engine instance of about 1 MiB: 4 MiB a filter. */
+/** `glob` and `regex` leaves in one filter. The number is that of the `laser` contract. */
 export const COMPILED_PATTERNS_MAX = 4;
 
 /** Nested groups and class brackets in one regex; the walk over a pattern recurses once a level. */
@@ -340,10 +340,6 @@ export const FILTER_COMPILE_MS_MAX = 2;
  * that takes under a second (see `FILTER_TEXT_BYTES_MAX`), half of what a worker may take before it is killed.
  */
 export const FILTER_TEXTS_BYTES_MAX = 8 * MIB;
-
-/** Compiled patterns per scan and per worker: an engine instance is 1–2 MiB of WebAssembly memory. */
-export const PATTERNS_PER_SCAN_MAX = 64;
-export const PATTERNS_PER_WORKER_MAX = 256;
 
 /**
  * Stored frame bytes per page (docs/reference/http.md "Budgets"): eight times the default page, and one eighth of a

@@ -13,6 +13,7 @@
  * `__wbg_rregex_free(regex, 0)` frees a compiled pattern.
  */
 import { Refusal, refuse } from '../../../core/error-codes.js';
+import { REGEX_MEMORY_BYTES_MAX } from '../../../core/limits/compiled-limits.js';
 import type { CompiledRegex, RegexEngine } from './regex.js';
 
 /** The exports that we use from one instance, under more readable names. */
@@ -40,7 +41,10 @@ const FOLD_CASE = '(?i)';
  * `search` needs valid UTF-8, which the engine does not check. If the engine traps, it throws a `backend` refusal, and
  * the next search gets a fresh instance.
  */
-export function rustRegexEngine(given: WebAssembly.Module | (() => WebAssembly.Module)): RegexEngine {
+export function rustRegexEngine(
+  given: WebAssembly.Module | (() => WebAssembly.Module),
+  _memoryBytesMax: number = REGEX_MEMORY_BYTES_MAX,
+): RegexEngine {
   const module = (): WebAssembly.Module => (typeof given === 'function' ? given() : given);
   let brief: RustRegex | undefined;
   return {

@@ -50,10 +50,8 @@ import {
   type RunnableFilter,
 } from './filter-compiler.js';
 import { Hiding } from './hiding.js';
-import { PatternCache } from './pattern-cache.js';
 import { ProgramCache } from './program-cache.js';
 import { outlineOf, programInputs } from './program-inputs.js';
-import { checkPatterns, ScanPatterns } from './scan-patterns.js';
 import { SchemaCache, type SeenSchemas } from './schema-cache.js';
 
 /** One filter of a compiled scan. It says nothing about the scan's source (see `binding.ts`). */
@@ -107,7 +105,8 @@ interface DecodedScan extends Pick<CompiledScan, 'spec' | 'schemas'> {
 
 export class ScanCompiler {
   private readonly clock: Clock;
-  private readonly patterns: PatternCache;
+  /** Holds the patterns of all of this worker's filters. */
+  readonly regex: RegexEngine;
   private readonly filters: FilterCompiler;
   private readonly scans = new RecentlyUsed<DecodedScan>(SCANS_CACHED_MAX, DECODED_SPECS_BYTES_MAX);
   private readonly lists = new RecentlyUsed<FilterList>(SCANS_CACHED_MAX, DECODED_SPECS_BYTES_MAX);
@@ -140,8 +139,8 @@ export class ScanCompiler {
   ) {
     this.limits = { maxPayloadBytes };
     this.schemaCache = new SchemaCache(registered, schemaOptions);
-    this.patterns = new PatternCache(regex);
-    this.filters = new FilterCompiler(this.patterns, new Hiding(this.limits, kernel, hashSecrets), this.limits);
+    this.regex = regex;
+    this.filters = new FilterCompiler(regex, new Hiding(this.limits, kernel, hashSecrets), this.limits);
     this.clock = clock;
     this.isIndexed = isIndexed;
     this.kernel = kernel;
@@ -192,7 +191,6 @@ export class ScanCompiler {
       checkOptions(entry, filter.options);
       return filter;
     });
-    checkPatterns(filters);
     const { series = key } = spec;
     this.programs.deleteFetch(this.lastFetches.get(series) ?? key);
     this.lastFetches.set(series, key, 0);
@@ -221,11 +219,6 @@ export class ScanCompiler {
   compileRunnable(filter: FilterTextSpec, schemas: SeenSchemas): RunnableFilter & Pick<CompiledFilter, 'canonical'> {
     const compiled = this.compileText(filter, schemas);
     return { ...this.filters.runnableOf(filter, compiled, schemas), canonical: compiled.canonical };
-  }
-
-  /** The caching regex engine, for evaluators that compile their own patterns. */
-  get regex(): RegexEngine {
-    return this.patterns;
   }
 
   private decodedScan(sent: ScanSpec, packedFilters: SharedArrayBuffer | undefined): DecodedScan {
@@ -302,7 +295,7 @@ export class ScanCompiler {
     countBy?: FilterSetSpec['countBy'],
   ): LinkedFilters {
     const stages = new StageClock(this.clock);
-    const inputs = programInputs(this.patterns, this.limits, this.kernel, this.tape);
+    const inputs = programInputs(this.regex, this.limits, this.kernel, this.tape);
     const lowered = filters.map(asJudged);
     const reader = countBy && createSlotReader(lowered[0]!, countBy);
     const timed: typeof inputs = {
@@ -332,7 +325,6 @@ export class ScanCompiler {
   }
 
   private sweep(): void {
-    this.patterns.trim();
     const nowMs = this.clock.nowMs();
     if (nowMs - this.sweptAtMs < PROGRAM_IDLE_MS) return;
     this.sweptAtMs = nowMs;
@@ -357,19 +349,15 @@ function allEntries(specs: readonly FilterEntrySpec[], filterAt: FilterAt): Comp
     if (entry.refusal !== undefined) throw new Refusal(entry.refusal);
     return filterAt(entry, i);
   });
-  checkPatterns(filters);
   return specs.map((entry, i) => compiledEntry(entry, filters[i]!));
 }
 
-/** Refuses entries one by one. Regex patterns are accepted in the order of the request. */
+/** Refuses entries one by one. */
 function sparseEntries(specs: readonly FilterEntrySpec[], filterAt: FilterAt): CompiledFilterEntry[] {
-  const patterns = new ScanPatterns();
   return specs.map((entry, i) => {
     if (entry.refusal !== undefined) return refusedEntry(entry, entry.refusal);
     try {
-      const compiled = compiledEntry(entry, filterAt(entry, i));
-      const problem = patterns.add(compiled.patterns, entry.pointer);
-      return problem === undefined ? compiled : refusedEntry(entry, problem);
+      return compiledEntry(entry, filterAt(entry, i));
     } catch (thrown) {
       if (!(thrown instanceof Refusal)) throw thrown;
       return refusedEntry(entry, thrown.problem);

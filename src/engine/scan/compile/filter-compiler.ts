@@ -16,7 +16,6 @@ import type { CompiledFilter } from '../../filter/dialect/compiled-filter.js';
 import { compileFilter } from '../../filter/dialect/dialects.js';
 import type { KnownSchemas } from '../../filter/dialect/known-schemas.js';
 import { type EvaluationLimits, EVERYTHING, type LoweredFilter, NOTHING, schemaIdsOf } from '../../filter/ir.js';
-import { regexesOf } from '../../filter/text/pattern-bound.js';
 import type { RegexEngine } from '../../filter/text/regex.js';
 import { TableRewriter } from '../../rewrite/table/table-rewriter.js';
 import { NO_DIGEST } from '../../../api/continuation.js';
@@ -28,15 +27,12 @@ import { filterMemory, type FilterMemory, NO_MEMORY, problemMemory } from './com
 import { checkDigest, inRequest } from './entry-refusals.js';
 import type { Hiding } from './hiding.js';
 import { checkOptionSchemas } from './option-schemas.js';
-import { patternKey } from './pattern-cache.js';
 import type { SeenSchemas } from './schema-cache.js';
 
 /** The parts of a compiled filter that are needed to run it. */
 export interface RunnableFilter extends OutputRules, Pick<CompiledFilter, 'digest' | 'formerDigest'> {
   /** See `optionsOf`. Empty for no filter. */
   readonly options: string;
-  /** Its different regex patterns, by `patternKey`. */
-  readonly patterns: readonly string[];
 }
 
 /** A compiled filter, or the problem that compiling found. The problem's `field` points into the filter. */
@@ -54,7 +50,7 @@ interface ListedSchemas {
 const LISTED_BYTES = { entry: 300, id: 8 };
 
 /** A group without a filter. */
-const UNFILTERED: RunnableFilter = { lowered: EVERYTHING, digest: NO_DIGEST, options: '', patterns: [] };
+const UNFILTERED: RunnableFilter = { lowered: EVERYTHING, digest: NO_DIGEST, options: '' };
 
 /** Matches nothing. Replaces an invalid filter in a sparse scan, where the other filters still run. */
 export const REFUSED: RunnableFilter = { ...UNFILTERED, lowered: NOTHING };
@@ -127,20 +123,16 @@ export class FilterCompiler {
     return compiled;
   }
 
-  /** Adds what is needed to run the filter and deliver its records: rewriters, regex patterns and saved options. */
+  /** Adds what is needed to run the filter and deliver its records: rewriters and saved options. */
   runnableOf(
     filter: FilterTextSpec,
     { lowered, digest, formerDigest }: CompiledFilter,
     schemas: SeenSchemas,
   ): RunnableFilter {
-    const patterns = regexesOf(lowered.root).map(({ pattern, caseInsensitive }) =>
-      patternKey(pattern, caseInsensitive),
-    );
     return {
       lowered: withValidation(filter, lowered),
       digest,
       formerDigest,
-      patterns: [...new Set(patterns)],
       options: JSON.stringify([...optionsOf(filter, lowered, schemas), ...this.hiding.secretOptions(filter)]),
       table: lowered.asTable && new TableRewriter({ filter: lowered, finder: schemas, limits: this.limits }),
       rewriter: this.hiding.rewriterOf(filter, lowered, schemas),
