@@ -13,6 +13,7 @@ import { openRemoteLog } from '../connectors/open-remote-log.js';
 import type { RegisteredSchema } from '../connectors/registry/schema-folder.js';
 import type { IdentifiedSchema } from '../engine/codec/schema-source.js';
 import { budgetCaps, type Config } from '../config/load.js';
+import { computeMemoryShares } from '../config/memory-shares.js';
 import type { RegistrySettings } from '../config/registry-url.js';
 import { SLICE_BYTES_DEFAULT, SLICE_RECORDS_DEFAULT } from '../core/limits/service-limits.js';
 import { PROCESS_CLOCK } from '../core/clock.js';
@@ -33,9 +34,11 @@ import type { WorkerModules } from '../engine/scan/worker-setup.js';
 
 export interface RuntimeOptions<Pool extends TaskPool = TaskPool> extends Pick<
   RunnerOptions,
-  'metrics' | 'policies' | 'loopDelay' | 'onSlice' | 'inputs'
+  'metrics' | 'policies' | 'loopDelay' | 'memory' | 'onSlice' | 'inputs'
 > {
-  readonly config: Pick<Config, 'admission' | 'slice' | 'limits'> & Partial<Pick<Config, 'views'>> & RegistriesConfig;
+  readonly config: Pick<Config, 'memory' | 'admission' | 'slice' | 'limits'> &
+    Partial<Pick<Config, 'views'>> &
+    RegistriesConfig;
   /** True if trials of unsaved views also hash with `views.hash_secret`. Only for the CLI, whose user knows it. */
   readonly triesWithSecret?: boolean;
   /** How many tasks run at once. */
@@ -92,9 +95,10 @@ export async function startRuntime<Pool extends TaskPool>(options: RuntimeOption
   const { records_max: recordsMax, bytes_max: bytesMax, time_max: timeMaxMs } = config.slice;
   // An operator who has lowered a `slice` limit wants low latency, so then every queued task counts as urgent.
   const allowsLongSlices = recordsMax >= SLICE_RECORDS_DEFAULT && bytesMax >= SLICE_BYTES_DEFAULT;
+  const shares = computeMemoryShares(config.memory.max, workers);
   const busyShards = new BusyShards();
   const admission = createAdmission(
-    { ...config.admission, workers },
+    { ...config.admission, pageBytes: shares.pageBytes, workers },
     {
       onWaiting(waiting, urgent) {
         Atomics.store(turns, TURNS_URGENT, urgent);

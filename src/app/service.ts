@@ -9,9 +9,12 @@
 import { randomBytes } from 'node:crypto';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { type Config, readableBrokers } from '../config/load.js';
+import { computeMemoryShares } from '../config/memory-shares.js';
 import { listenersCluster, sharedRegistryWarning } from '../config/registries.js';
 import { COMMON_CODECS } from '../core/codecs.js';
 import { LoopDelayGuard } from '../server/admission/loop-delay.js';
+import { MEMORY_CHECK_PERIOD_MS, MemoryGuard } from '../server/admission/memory-guard.js';
+import { PROCESS_ROOMS } from '../search/room.js';
 import type { Audit } from '../server/audit/audit.js';
 import { openAudit } from '../server/audit/open-audit.js';
 import type { Catalog } from '../server/catalog/catalog.js';
@@ -157,7 +160,8 @@ async function startWithCatalog(config: Config, options: ServiceOptions, renewal
   followBrokers(config, renewals);
   followRegistries(config, renewals);
   const tls = config.http.tls && new TlsPort(config.http.tls, renewals, log);
-  const workers = config.pool.workers === 0 ? defaultWorkers() : config.pool.workers;
+  const workers =
+    config.pool.workers === 0 ? defaultWorkers(undefined, undefined, config.memory.max) : config.pool.workers;
   const { folder } = config.schemas;
   const schemas = folder === '' ? [] : readSchemaFolder(folder);
   const modules = await loadModules(config.pool.engine, options.modulesUrl);
@@ -218,6 +222,8 @@ async function startWithCatalog(config: Config, options: ServiceOptions, renewal
   };
   const app = await buildApp(appOptions, RESOURCES, new GroupGauges(appOptions));
   const loopDelays = monitorEventLoopDelay({ resolution: LOOP_DELAY_PERIOD_MS });
+  const memory = new MemoryGuard(config.memory.max, () => running().pool.collectGarbage());
+  PROCESS_ROOMS.limitTo(computeMemoryShares(config.memory.max, workers).searchBytes);
   runtime = await startRuntime({
     config: { ...config, brokers: readableBrokers(config) },
     workers,
@@ -234,6 +240,7 @@ async function startWithCatalog(config: Config, options: ServiceOptions, renewal
     inputs: options.inputs,
     onSlice: (...slice) => index.noteSlice(...slice),
     loopDelay: new LoopDelayGuard(loopDelays, LOOP_DELAY_PERIOD_MS, config.admission.loop_delay_max),
+    memory,
     ...(saved === undefined ? {} : { policies: saved.policies }),
     startPool: (poolOptions, warmUp) =>
       ScanPool.start(
@@ -262,12 +269,14 @@ async function startWithCatalog(config: Config, options: ServiceOptions, renewal
   });
   const decompression = decompressionPaths();
   metrics.noteDecompression(decompression);
-  log.info({ workers, engine, decompression }, 'workers started');
+  log.info({ workers, memory_max: config.memory.max, engine, decompression }, 'workers started');
   if (engine === 'walker') log.warn({}, slowEngineWarning(config.pool.engine));
   if (folder !== '') log.info({ schemas: schemas.length }, 'writer schemas compiled');
   const sharing = sharedRegistryWarning(config);
   if (sharing !== undefined) log.warn({}, sharing);
   loopDelays.enable();
+  const checkMemory = (): void => memory.check(process.memoryUsage.rss(), PROCESS_CLOCK.nowMs());
+  const memoryTimer = setInterval(checkMemory, MEMORY_CHECK_PERIOD_MS).unref();
   groupMonitor?.start();
   cache.start();
   renewals.start();
@@ -296,6 +305,7 @@ async function startWithCatalog(config: Config, options: ServiceOptions, renewal
   const listener = new HttpListener(app, log);
   const stop = async (graceMs: number): Promise<void> => {
     renewals.stop();
+    clearInterval(memoryTimer);
     await stopService(app.server, listener, runtime, graceMs, kafka?.listener);
     await audit?.close();
     groupMonitor?.stop();
@@ -348,7 +358,10 @@ function liveFiguresOf(
       main_thread_busy_seconds_total: [[{}, performance.eventLoopUtilization().active / 1000]],
       worker_busy_seconds_total: [[{}, pool.busyMs() / 1000]],
     },
-    queueDepth: admission.slots.waiting + admission.inlineBytes.waiting + admission.overdrafts.waiting,
+    queueDepth: [admission.slots, admission.inlineBytes, admission.overdrafts, admission.pageBytes].reduce(
+      (sum, { waiting }) => sum + waiting,
+      0,
+    ),
     workersBusy: pool.busy,
     workersIdle: Math.max(pool.workers - pool.busy, 0),
   };

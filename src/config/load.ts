@@ -13,6 +13,7 @@ import { HASH_SECRET_BYTES_MIN } from '../core/limits/rewrite-limits.js';
 import { isLoopback } from '../core/loopback.js';
 import { FIXED, GivenSettings, NAMED, type Variables } from './given.js';
 import { type ListenerSettings, readListener } from './listener-settings.js';
+import { withMemoryShares } from './memory-shares.js';
 import { type OidcSettings, readOidc } from './oidc-settings.js';
 import { readRegistries } from './registries.js';
 import { readRegistry, type RegistrySettings } from './registry-url.js';
@@ -67,7 +68,7 @@ export function givenIn(text: string, env: Variables, file?: string): GivenSetti
 /** Reads the files of secrets, and adds the `clusters` that a command has read. Throws as {@link loadConfig} does. */
 export function configFrom(given: GivenSettings, clusters?: Pick<Settings, 'brokers' | 'registries'>): Config {
   const { faults } = given;
-  const settings = readSettings(given, faults);
+  const settings = withMemoryShares(readSettings(given, faults));
   Object.assign(settings.brokers, clusters?.brokers);
   Object.assign(settings.registries, clusters?.registries);
   const { kafka: _kafka, ...others } = settings;

@@ -93,6 +93,19 @@ export function orWords<const Word extends string, Value>(
   return { ...setting, range: [...words.map((word) => `\`${word}\``), setting.range].join(', '), read };
 }
 
+/** What a {@link sizeOrAuto} reads `auto` as. `memory-shares.ts` replaces it, so no `Config` has this value. */
+export const AUTO_SIZE = 0;
+
+/** A number of bytes above 0, whose default `auto` follows from the available memory. */
+export function sizeOrAuto(bounds: Bounded): Setting<number> {
+  const setting = orWords(['auto'], size('auto', bounds));
+  const read = (given: unknown, key: string): number | SettingFault => {
+    const value = setting.read(given, key);
+    return value === 'auto' ? AUTO_SIZE : value;
+  };
+  return { ...setting, read };
+}
+
 /** A string setting. It may be empty only if its default is. Errors don't quote the value, so it may be a secret. */
 export function text(fallback: string, described: Described): Setting<string> {
   const mayBeEmpty = fallback === '';

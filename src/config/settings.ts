@@ -35,6 +35,7 @@ import {
 } from '../core/limits/service-limits.js';
 import { readAllowedHosts } from './allowed-hosts.js';
 import { anchorBrokerUrl } from './broker-url.js';
+import { CONTINUATION_KEY_BYTES_MIN, readContinuationKeys } from './continuation-keys.js';
 import { type GrantPattern, readPattern } from '../core/access/grant-pattern.js';
 import { API_KEYS_MAX, readApiKeys } from './grant.js';
 import { GROUPS_MAX, readGroupGrants } from './group-grants.js';
@@ -51,14 +52,12 @@ import {
   type Setting,
   shown,
   size,
+  sizeOrAuto,
   text,
 } from './setting.js';
 
 /** The highest value for a catalog limit. To allow more, set the limit to 0, which turns it off. */
 const CATALOG_LIMIT_MAX = 1_000_000_000;
-
-/** Shortest continuation key in bytes: 128 bits, below which a signature could be guessed offline. */
-const CONTINUATION_KEY_BYTES_MIN = 16;
 
 export const SETTINGS = {
   http: {
@@ -121,11 +120,18 @@ export const SETTINGS = {
       doc: "If false, the console hides its export button. This isn't access control: anyone who may search can still copy records.",
     }),
   },
+  memory: {
+    max: sizeOrAuto({
+      min: '256 MiB',
+      max: '1 TiB',
+      doc: "The service's [memory](operating/sizing.md#memory), of which bodies, pages, caches and buffers get shares. `auto` is the container's limit, or else half of the machine's memory.",
+    }),
+  },
   pool: {
     workers: integer(0, {
       min: 0,
       max: 256,
-      doc: "Number of worker threads. 0 starts one per processor, [within the container's limits](operating/sizing.md#the-default-pool).",
+      doc: 'Number of worker threads. 0 starts one per processor, [within the CPU limit and `memory.max`](operating/sizing.md#the-default-pool).',
     }),
     engine: choice('auto', {
       of: ENGINE_CHOICES,
@@ -155,10 +161,10 @@ export const SETTINGS = {
       max: 65_536,
       doc: 'Most scans that may wait while their shard is at `admission.scans_per_shard`. Further scans get 429.',
     }),
-    inline_bytes_max: size('256 MiB', {
+    inline_bytes_max: sizeOrAuto({
       min: '1 MiB',
       max: '64 GiB',
-      doc: 'Memory for all request bodies over 32 KiB, including the binary copy that Winnow makes of a list of records. When it is full, further uploads [wait](contract/scan-protocol.md#the-memory-of-request-bodies). Shards with little load share a reserve on top, 73 MiB by default.',
+      doc: 'Memory for all request bodies over 32 KiB, including the binary copy that Winnow makes of a list of records. When it is full, further uploads [wait](contract/scan-protocol.md#the-memory-of-request-bodies). Shards with little load share a reserve on top. `auto` is a share of `memory.max`, from 65 to 256 MiB.',
     }),
     loop_delay_max: duration('500ms', {
       min: 0,
@@ -381,12 +387,12 @@ export const SETTINGS = {
           'proportionally less while there are fewer than 250 records and 250 replies a second.',
       }),
     ),
-    cache_max: size('64 MiB', {
+    cache_max: sizeOrAuto({
       min: '1 MiB',
       max: '2 GiB',
       doc:
         'Size of the cache of fetched and filtered batches, which all views and groups share. The oldest batches are ' +
-        'evicted first, and are fetched again if a reader needs them.',
+        'evicted first, and are fetched again if a reader needs them. `auto` is a 16th of `memory.max`, up to 64 MiB.',
     }),
     match_lag_rate: size('4 MiB', {
       min: 0,
@@ -428,10 +434,10 @@ export const SETTINGS = {
       max: '256 MiB',
       doc: 'Largest Kafka request. The proxy closes a connection that sends a larger request.',
     }),
-    buffer_max: size('128 MiB', {
+    buffer_max: sizeOrAuto({
       min: '1 MiB',
       max: '2 GiB',
-      doc: 'Size of each memory pool: for large requests, large replies and filtered batches. Further ones wait.',
+      doc: 'Size of each memory pool: for large requests, large replies and filtered batches. Further ones wait. `auto` is a 16th of `memory.max`, up to 128 MiB.',
     }),
     transfer_timeout: duration('30s', {
       min: '10ms',
@@ -443,10 +449,10 @@ export const SETTINGS = {
     enabled: flag(true, {
       doc: 'Keeps [columns](operating/columns.md) of sealed segments, so that later scans skip most records.',
     }),
-    memory_max: size('64 MiB', {
+    memory_max: sizeOrAuto({
       min: '16 KiB',
       max: '2 GiB',
-      doc: 'Most memory for columns. Ignored if `columns.folder` is set.',
+      doc: 'Most memory for columns. Ignored if `columns.folder` is set. `auto` is a 16th of `memory.max`, up to 64 MiB.',
     }),
     folder: path('folder', {
       doc: "Local folder in which columns survive a restart. Its files contain values from your records' payloads.",
@@ -578,13 +584,6 @@ export type Settings = {
     Record<string, ValueOf<(typeof NAMED_SECTIONS)[Section]>>
   >;
 };
-
-function readContinuationKeys(keys: readonly string[]): readonly Uint8Array[] | SettingFault {
-  const short = keys.findIndex((key) => Buffer.byteLength(key) < CONTINUATION_KEY_BYTES_MIN);
-  if (short >= 0)
-    return { fault: `entry ${short} is shorter than ${CONTINUATION_KEY_BYTES_MIN} bytes: use a longer key` };
-  return keys.map((key) => new TextEncoder().encode(key));
-}
 
 function readTopics(topics: readonly string[]): readonly GrantPattern[] | SettingFault {
   const wrong = topics.find((topic) => readPattern(topic) === undefined);

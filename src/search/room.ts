@@ -5,7 +5,7 @@
  * room), the fetched data that it keeps, and each running scan. With less room a search reads in smaller steps, and
  * re-reads more. When memory is short, a search whose client has stopped reading drops all that it can read again.
  *
- * Invariant: all searches together claim at most SEARCHES_BYTES_MAX, plus the minimum room for each.
+ * Invariant: all searches together claim at most `Rooms.bytesMax`, plus the minimum room for each.
  */
 import { type Clock, PROCESS_CLOCK } from '../core/clock.js';
 import { ROOM_BYTES_AMPLE, ROOM_BYTES_MAX, ROOM_BYTES_MIN, ROOMS_PER_SEARCH } from './limits.js';
@@ -15,6 +15,7 @@ import { SEARCHES_BYTES_MAX, STALLED_MS } from './limits.js';
 export type GiveUp = () => number | undefined;
 
 export class Rooms {
+  bytesMax: number = SEARCHES_BYTES_MAX;
   claimedBytes = 0;
   readonly clock: Clock;
   /** The searches that wait for their client to take an event, the longest wait first. */
@@ -22,6 +23,11 @@ export class Rooms {
 
   constructor(clock: Clock = PROCESS_CLOCK) {
     this.clock = clock;
+  }
+
+  /** Lowers the memory of all searches to their share of `memory.max`, if that is less. */
+  limitTo(bytes: number): void {
+    this.bytesMax = Math.min(bytes, SEARCHES_BYTES_MAX);
   }
 
   takeFromStalled(): void {
@@ -74,7 +80,7 @@ export class Room {
 
   /** The room that this search can get. It takes two thirds of the free memory, leaving some for the next search. */
   get #share(): number {
-    const free = SEARCHES_BYTES_MAX - this.#all.claimedBytes + this.#claimedBytes;
+    const free = this.#all.bytesMax - this.#all.claimedBytes + this.#claimedBytes;
     return Math.floor((free * 2) / 3 / ROOMS_PER_SEARCH);
   }
 }

@@ -323,13 +323,6 @@ export const PAGE_BYTES_FIRST = 2 * KIB;
 export const REUSED_PAGE_BYTES_MAX = 1 * MIB;
 
 /**
- * The most bytes that one scan's open pages hold before they are flushed (docs/contract/scan-protocol.md §1), and that
- * one slice delivers. It is four pages of the largest size, so a scan with few filters never reaches it, and 64 scans
- * take at most 2 GiB.
- */
-export const OPEN_PAGES_BYTES_MAX = 32 * MIB;
-
-/**
  * The extra time that a slice gets for each filter after the first before it is killed, in ms. A worker compiles a
  * scan's filters on first sight, at about 0.25 ms each. 4,096 filters get 8 s more.
  */

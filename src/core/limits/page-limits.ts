@@ -35,3 +35,26 @@ export const LEFT_OUT_IDS_MAX = 8;
  * receiver still pauses its scan within about one page of the default size.
  */
 export const HELD_PAGES_BYTES_MAX = 512 * 1024;
+
+/** Bytes that an `offsets` reply counts for each record. */
+export const OFFSET_REPLY_BYTES = 8;
+
+/** The memory that a record takes on an open page besides its bytes: its offset, its position and its fault reason. */
+export const OVERHEAD_PER_RECORD = 64;
+
+/** The memory that a filter takes besides its records: its row of the progress table, and a page without records. */
+export const OVERHEAD_PER_FILTER = KIB;
+
+/**
+ * What a scan's pages may hold on top of one full page: for each filter, and at most. A slice reads about 1 MiB, so with
+ * few filters this rarely ends a slice early. Offsets get more, so that a sparse reply can sum up 230,000 matches.
+ */
+export const DELIVERED_BYTES_PER_FILTER = MIB;
+export const DELIVERED_BYTES_MAX = 4 * MIB;
+export const DELIVERED_OFFSETS_BYTES_MAX = 16 * MIB;
+
+/** The same limit for commands and searches, which have long slices and limit their memory themselves. */
+export const PLAIN_PAGES_BYTES_MAX = 32 * MIB;
+
+/** A scan whose open pages hold no more than this passes its reservation on. 80 scans then hold 20 MiB without one. */
+export const UNCOUNTED_PAGES_BYTES_MAX = 256 * KIB;

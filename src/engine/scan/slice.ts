@@ -15,7 +15,7 @@ import type { IdentifiedSchema, SchemaOptions } from '../codec/schema-source.js'
 import type { Clock } from '../../core/clock.js';
 import { INTERNAL_FAULT, type Problem, Refusal } from '../../core/error-codes.js';
 import type { Kernel } from '../../core/kernel.js';
-import { OFFSET_MAX, OPEN_PAGES_BYTES_MAX, READ_BUFFER_BYTES } from '../../core/limits/limits.js';
+import { OFFSET_MAX, READ_BUFFER_BYTES } from '../../core/limits/limits.js';
 import { isMemoryExhausted } from '../../core/limits/memory-exhausted.js';
 import { HELD_PAGES_BYTES_MAX } from '../../core/limits/page-limits.js';
 import { SLICE_BYTES_DEFAULT, SLICE_RECORDS_DEFAULT } from '../../core/limits/service-limits.js';
@@ -43,6 +43,7 @@ import { needsProof, computeHintProof, provenMark } from './hint-proof.js';
 import { dropVoidHints, HintSampler, type SampledSlice } from './hints/sampler.js';
 import { frameFormatOf, identifySegment, openCursor } from './open-segment.js';
 import { PageBuffers } from './pages/page-buffers.js';
+import { openPagesBytesMax } from './pages/page-bytes.js';
 import { pageBatches } from './pages/page.js';
 import { ActiveFilters } from './active-filters.js';
 import { type RowStart, ProgressTable } from './progress-table.js';
@@ -254,6 +255,7 @@ export class SliceRunner {
         : EVERY_RECORD),
     });
     let bufferedBytes = 0;
+    const bufferedBytesMax = openPagesBytesMax(spec);
     const frameFormat = frameFormatOf(state.cursor.opened, scan.spec.segments);
     this.counter = this.createCounter(scan, frameFormat, control);
     const context: SliceContext = {
@@ -272,7 +274,7 @@ export class SliceRunner {
       heldBack: task.chunk?.heldBack ?? spec.log?.heldBack,
       kept: (bytes) => {
         bufferedBytes += bytes;
-        if (bufferedBytes >= OPEN_PAGES_BYTES_MAX) control.endSlice();
+        if (bufferedBytes >= bufferedBytesMax) control.endSlice();
       },
       faultFacts: faultFacts(scan.schemas, this.compiler.limits, control),
       warningsOf: (filter) => {
@@ -318,7 +320,7 @@ export class SliceRunner {
     // Columns and explanations may ask for schemas that no verdict needs. Forget those requests, so that the scan
     // doesn't depend on the registry for them.
     if (!pass.awaitsSchema) this.compiler.schemaCache.takeWanted();
-    if (scan.spec.flushes && pass.isRunning) activeFilters.flush(OPEN_PAGES_BYTES_MAX);
+    if (scan.spec.flushes && pass.isRunning) activeFilters.flush(bufferedBytesMax);
     if (this.counter !== undefined && pass.isRunning) activeFilters.flushRuns(OPEN_RUNS_MAX);
     activeFilters.settleAll();
     entries.forEach(({ lowered }, filter) => {

@@ -23,6 +23,8 @@ export interface AdmissionCaps {
   readonly scans_per_caller?: number;
   readonly queue_per_shard: number;
   readonly inline_bytes_max: number;
+  /** The share of `memory.max` for pages. None sets no limit. */
+  readonly pageBytes?: number;
   /** Slices that run at once: one per worker. */
   readonly workers: number;
 }
@@ -41,6 +43,8 @@ export interface Admission {
   readonly inlineBytes: FairSemaphore;
   /** Units: chunked bodies that may grow although `inlineBytes` is used up: one, plus one from another shard. */
   readonly overdrafts: FairSemaphore;
+  /** Units: bytes of the pages that scans build, or that their clients haven't read. A shard gets at most half. */
+  readonly pageBytes: FairSemaphore;
   /** Units: bytes of scans that wait for records. When it is full, a scan answers without waiting. */
   readonly waitingBytes: FairSemaphore;
   /** Units: worker tasks other than scans, running or waiting for a turn. When it is full, it refuses at once. */
@@ -68,6 +72,7 @@ export function createAdmission(caps: AdmissionCaps, turnWatchers?: SemaphoreWat
   const anyShard = { holdersPerShard: Number.MAX_SAFE_INTEGER / 2, queuePerShard: 0 };
   const scans = { ...withReserve(caps.scans_total), holdersPerShard: caps.scans_per_shard };
   const tasks = withReserve(ADMISSION_QUEUE_MAX);
+  const pages = withReserve(caps.pageBytes ?? Infinity);
   // The queue fits every scan, search and upload, every task and a build of columns, so it is never full.
   const turnsAwaitedMax = 3 * (scans.units + scans.reserve) + tasks.units + tasks.reserve + 1;
   return {
@@ -86,6 +91,7 @@ export function createAdmission(caps: AdmissionCaps, turnWatchers?: SemaphoreWat
       queue: ADMISSION_QUEUE_MAX,
     }),
     overdrafts: new FairSemaphore({ ...anyShard, units: 1, reserve: 1, queue: ADMISSION_QUEUE_MAX }),
+    pageBytes: new FairSemaphore({ ...anyShard, ...pages, unitsPerShard: pages.units / 2, queue: Infinity }),
     waitingBytes: new FairSemaphore({ ...anyShard, ...withReserve(WAITING_BYTES_MAX), queue: 0 }),
     tasks: new FairSemaphore({ ...anyShard, ...tasks, queue: 0 }),
     largeBodies: new FairSemaphore({ ...anyShard, units: Math.max(caps.workers - 1, 1), queue: turnsAwaitedMax }),

@@ -32,6 +32,8 @@ export interface SemaphoreCaps {
   readonly units: number;
   /** Extra units for quiet shards, so that shards which have taken all other units can't lock them out. */
   readonly reserve?: number;
+  /** Units in use at once per shard. The default is no limit. */
+  readonly unitsPerShard?: number;
   /** Holders at once per shard. */
   readonly holdersPerShard: number;
   /** Waiters per shard on top of `holdersPerShard`. A shard that reaches the sum of both is full. */
@@ -41,8 +43,9 @@ export interface SemaphoreCaps {
 }
 
 /**
- * Why a request was refused; also the label of `admission_refused_total`. `event_loop` comes from load shedding
- * (`loop-delay.ts`), not from a semaphore. `caller_full` stands for any refusal of a caller's counts (`callers.ts`).
+ * Why a request was refused; also the label of `admission_refused_total`. `event_loop` and `memory` come from load
+ * shedding (`loop-delay.ts`, `memory-guard.ts`), not from a semaphore. A scan that gets no memory for its pages also
+ * counts as `memory`. `caller_full` stands for any refusal of a caller's counts (`callers.ts`).
  */
 export const REFUSAL_REASONS = [
   'shard_full',
@@ -50,6 +53,7 @@ export const REFUSAL_REASONS = [
   'queue_deadline',
   'draining',
   'event_loop',
+  'memory',
   'caller_full',
 ] as const;
 
@@ -147,6 +151,10 @@ export class FairSemaphore {
     return this.caps.units;
   }
 
+  get reserve(): number {
+    return this.caps.reserve ?? 0;
+  }
+
   /** Units in use. */
   get used(): number {
     return this.all.units;
@@ -162,20 +170,31 @@ export class FairSemaphore {
     return this.shards.get(shard)?.holders ?? 0;
   }
 
+  /** True if permits have grown beyond the units of this shard, or beyond those of all shards and the reserve. */
+  isOverdrawn(shard: string): boolean {
+    const { units, unitsPerShard = Infinity } = this.caps;
+    return this.all.units > units + this.reserve || (this.shards.get(shard)?.units ?? 0) > unitsPerShard;
+  }
+
+  /** Returns a held permit of no units, whatever the caps say. Resize it to count what is in use already. */
+  overdraw(shard: string, nowMs: number): Permit {
+    const state = this.shards.getOrInsertComputed(shard, newShardState);
+    const entry = newEntry({ shard, units: 0, deadlineAtMs: nowMs }, () => undefined);
+    this.grant(entry, state, nowMs);
+    return this.permitOf(entry);
+  }
+
   /** Asks for units. `settle` is called only if the decision is `waiting`, never from inside this call. */
   take(request: SemaphoreRequest, settle: Settle): SemaphoreDecision {
     const { shard, units, nowMs, deadlineAtMs } = request;
     if (this.isDraining) return this.refused('draining', nowMs);
-    const state = this.shards.get(shard) ?? { holders: 0, units: 0, grantedAtMs: 0, waiting: [] };
+    const state = this.shards.get(shard) ?? newShardState();
     if (state.holders + state.waiting.length >= this.caps.holdersPerShard + this.caps.queuePerShard) {
       const refusal = { reason: 'shard_full', retryAfterS: retryAfterS(state, nowMs) } as const;
       return { state: 'refused', refusal };
     }
-    const entry: Entry = { shard, units, deadlineAtMs, settle, state: 'waiting', isUrgent: true, grantedAtMs: 0 };
-    const permit: Permit = {
-      release: (atMs) => this.release(entry, atMs),
-      resize: (newUnits, atMs) => this.resize(entry, newUnits, atMs),
-    };
+    const entry = newEntry(request, settle);
+    const permit = this.permitOf(entry);
     if (this.fitsReserve(state, units) || (this.canServe(state, units) && !this.isSomeoneAhead())) {
       this.shards.set(shard, state);
       this.grant(entry, state, nowMs);
@@ -202,6 +221,13 @@ export class FairSemaphore {
     this.refuseWaiting('draining', nowMs, () => true);
   }
 
+  private permitOf(entry: Entry): Permit {
+    return {
+      release: (atMs) => this.release(entry, atMs),
+      resize: (units, atMs) => this.resize(entry, units, atMs),
+    };
+  }
+
   private refused(reason: SemaphoreRefusal['reason'], nowMs: number): SemaphoreDecision {
     return { state: 'refused', refusal: this.refusal(reason, nowMs) };
   }
@@ -211,13 +237,18 @@ export class FairSemaphore {
     return { reason, retryAfterS: reason === 'draining' ? RETRY_AFTER_S_MIN : retryAfterS(this.all, nowMs) };
   }
 
+  private fitsShard(state: ShardState, units: number): boolean {
+    const { holdersPerShard, unitsPerShard = Infinity } = this.caps;
+    return state.holders < holdersPerShard && state.units + units <= unitsPerShard;
+  }
+
   private canServe(state: ShardState, units: number): boolean {
-    return state.holders < this.caps.holdersPerShard && this.all.units + units <= this.caps.units;
+    return this.fitsShard(state, units) && this.all.units + units <= this.caps.units;
   }
 
   private fitsReserve(state: ShardState, units: number): boolean {
-    const { units: total, reserve = 0, holdersPerShard } = this.caps;
-    const isQuiet = state.holders < holdersPerShard && state.units < total * QUIET_SHARE;
+    const { units: total, reserve = 0 } = this.caps;
+    const isQuiet = this.fitsShard(state, units) && state.units < total * QUIET_SHARE;
     // Half is kept for shards that hold nothing, so that it lasts for more of them.
     const allowed = state.holders === 0 ? reserve : reserve / 2;
     return reserve > 0 && isQuiet && this.all.units + units <= total + allowed;
@@ -225,7 +256,10 @@ export class FairSemaphore {
 
   /** True if a shard below its own cap is waiting for units. A newcomer must not overtake it. */
   private isSomeoneAhead(): boolean {
-    return this.rotation.some((shard) => this.shards.get(shard)!.holders < this.caps.holdersPerShard);
+    return this.rotation.some((shard) => {
+      const state = this.shards.get(shard)!;
+      return this.fitsShard(state, state.waiting[0]!.units);
+    });
   }
 
   private grant(entry: Entry, state: ShardState, nowMs: number): void {
@@ -312,8 +346,8 @@ export class FairSemaphore {
     let isInTurn = true;
     for (const shard of this.rotation) {
       const state = this.shards.get(shard)!;
-      if (state.holders >= this.caps.holdersPerShard) continue;
       const { units } = state.waiting[0]!;
+      if (!this.fitsShard(state, units)) continue;
       if ((isInTurn && this.canServe(state, units)) || this.fitsReserve(state, units)) return shard;
       if (!this.caps.reserve) break;
       isInTurn = false;
@@ -332,6 +366,14 @@ export class FairSemaphore {
     const refusal = this.refusal(reason, nowMs);
     for (const entry of refused) entry.settle(refusal);
   }
+}
+
+function newShardState(): ShardState {
+  return { holders: 0, units: 0, grantedAtMs: 0, waiting: [] };
+}
+
+function newEntry({ shard, units, deadlineAtMs }: Omit<SemaphoreRequest, 'nowMs'>, settle: Settle): Entry {
+  return { shard, units, deadlineAtMs, settle, state: 'waiting', isUrgent: true, grantedAtMs: 0 };
 }
 
 function count(holding: Holding, { units, grantedAtMs }: Entry, by: 1 | -1): void {

@@ -84,6 +84,14 @@ export class ScanStream extends ReplyStream implements EncodedSink {
     this.reply.write(bytes, untilWritten(this.reply.req.socket, giveBack));
   }
 
+  get unsentBytes(): number {
+    return this.reply.writableLength;
+  }
+
+  whenSent(done: () => void): void {
+    this.reply.once('finish', untilWritten(this.reply.req.socket, done));
+  }
+
   progress(status: ScanStatus): void {
     this.write(encodeReplyFrame(this.encoding, this.report.frame(status)));
   }
@@ -118,13 +126,21 @@ export class SinglePageSink implements EncodedSink {
   }
 
   borrowPage(frame: Uint8Array, giveBack: () => void): void {
-    this.reply.once('finish', untilWritten(this.reply.req.socket, giveBack));
+    this.whenSent(giveBack);
     this.encodedPage(frame);
+  }
+
+  get unsentBytes(): number {
+    return this.body?.length ?? 0;
+  }
+
+  whenSent(done: () => void): void {
+    this.reply.once('finish', untilWritten(this.reply.req.socket, done));
   }
 }
 
 /**
- * For each connection, the release functions of the pooled page buffers that it has yet to write. They are called when
+ * For each connection, the functions that release the memory of pages that it has yet to write. They are called when
  * it closes, because Node then drops some write callbacks, such as those of a queued pipelined reply.
  */
 const borrowed = new WeakMap<Socket, Set<() => void>>();

@@ -126,7 +126,7 @@ export const METRICS = {
     route: [],
   }),
   admission_refused_total: counter('Requests refused before they started, because of load or a shutdown', {
-    reason: ['shard_full', 'queue_full', 'queue_deadline', 'draining', 'event_loop', 'caller_full'],
+    reason: ['shard_full', 'queue_full', 'queue_deadline', 'draining', 'event_loop', 'memory', 'caller_full'],
   }),
   admission_queue_depth: gauge('Scans that wait for a slot, and requests that wait for memory to hold their body'),
   broker_throttled_seconds_total: counter(

@@ -85,6 +85,7 @@ export function refusePermit(refusal: SemaphoreRefusal): never {
     queue_full: 'The service is busy and its queue is full. Try again later.',
     queue_deadline: 'The deadline passed while the request was waiting in the queue. Try again later.',
     draining: 'The service is shutting down. Try again later, or on another instance.',
+    memory: 'The service is close to its memory limit, memory.max. Try again later, or run fewer scans at once.',
     event_loop: 'The service is overloaded. Try again later.',
   } as const;
   const code = refusal.reason === 'draining' ? 'unavailable' : 'capacity_exhausted';

@@ -1,6 +1,7 @@
 /** The dependencies and settings of a `Runner`, which runs scans on the worker threads. */
 import type { Admission } from '../admission/admission.js';
 import type { LoopDelayGuard } from '../admission/loop-delay.js';
+import type { MemoryGuard } from '../admission/memory-guard.js';
 import type { Clock } from '../../core/clock.js';
 import type { TaskPool } from '../pool/scan-pool.js';
 import type { Budgets } from '../../engine/scan/plan/spec.js';
@@ -32,6 +33,8 @@ export interface RunnerOptions extends Pick<ScanDeps, 'pageMemory' | 'onSlice'> 
   readonly registries: Registries;
   /** Detects an overloaded event loop. If absent, no load is shed. */
   readonly loopDelay?: LoopDelayGuard;
+  /** If absent, no load is shed for lack of memory. */
+  readonly memory?: Pick<MemoryGuard, 'isFull'>;
   /** The files that a command shows as topics. */
   readonly inputs?: CommandInputs | undefined;
 }

@@ -493,11 +493,12 @@ export class Runner {
     start: (deps: ScanDeps, signals: ScanSignals) => Promise<T>,
   ): Promise<T> {
     const { admission, clock, pool, metrics, pageMemory, onSlice, registries } = this.options;
+    const { turns, pageBytes } = admission;
     const stop = new AbortController();
     const onGone = (): void => stop.abort();
     disconnected.addEventListener('abort', onGone, { once: true });
     if (disconnected.aborted || this.stopped.aborted) stop.abort();
-    const deps = { pool, turns: admission.turns, metrics, clock, pageMemory, onSlice, registries };
+    const deps = { pool, turns, pageBytes, metrics, clock, pageMemory, onSlice, registries };
     const run = start(deps, { disconnected, stop: stop.signal });
     this.running.set(stop, run);
     try {
@@ -509,16 +510,16 @@ export class Runner {
   }
 
   /**
-   * Refuses new work while the event loop is overloaded, so that running scans can finish. Nothing is refused if no
-   * scan is running; otherwise a slow machine, whose event loop always lags, would never scan. A shard with nothing
-   * running isn't refused either, since other shards cause the load.
+   * Refuses new work while the event loop is overloaded or memory is full, so that running scans can finish. A shard
+   * with nothing running isn't refused: other shards cause the load, and a slow machine would otherwise never scan.
    */
   private shed(shard: string): void {
-    const { admission, clock, metrics, loopDelay } = this.options;
-    if (loopDelay?.isOverloaded(clock.nowMs()) !== true || admission.slots.used === 0) return;
+    const { admission, clock, metrics, loopDelay, memory } = this.options;
+    const reason = memory?.isFull === true ? 'memory' : loopDelay?.isOverloaded(clock.nowMs()) && 'event_loop';
+    if (!reason || admission.slots.used === 0) return;
     if (admission.slots.holdersOf(shard) + admission.tasks.holdersOf(shard) === 0) return;
-    metrics.recordRefusal('event_loop');
-    refusePermit({ reason: 'event_loop', retryAfterS: SHED_RETRY_AFTER_S });
+    metrics.recordRefusal(reason);
+    refusePermit({ reason, retryAfterS: SHED_RETRY_AFTER_S });
   }
 
   /** Runs a task about one filter. If its record needs a schema that the worker lacks, fetches it and runs again. */

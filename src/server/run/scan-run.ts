@@ -20,6 +20,7 @@
  */
 import { Refusal, type ErrorCode, type Problem } from '../../core/error-codes.js';
 import { isShared } from '../../core/page-memory.js';
+import { estimatePagesBytes } from '../../engine/scan/pages/page-bytes.js';
 import { ScanProgress } from '../../engine/scan/progress.js';
 import type {
   FilterProgress,
@@ -32,6 +33,7 @@ import type {
 } from '../../engine/scan/task.js';
 import { reuseReplyMemory } from '../../connectors/remote/reply-memory.js';
 import type { LeftOutFrame } from '../../api/reply-frames.js';
+import { PageBudget } from './page-budget.js';
 import type { FilterEnd, ScanSink } from './sink.js';
 import { SparseFrames } from './sparse-frames.js';
 import {
@@ -87,6 +89,7 @@ class ScanRun {
     this.signals = signals;
     this.driver = driver;
     this.pageHolder = 'borrowPage' in sink ? deps.pageMemory?.newHolder() : undefined;
+    driver.pageBudget = createPageBudget(scan, deps, sink, signals);
     this.sparse = scan.spec.isSparse && new SparseFrames(scan.spec.filters);
     this.dialects = listDialects(scan.spec.filters);
     this.filters = new ScanProgress(
@@ -100,6 +103,7 @@ class ScanRun {
       return await this.runSlices();
     } finally {
       clearTimeout(this.progressTimer);
+      this.driver.pageBudget?.count([], this.sink.unsentBytes ?? 0);
       const { lostWorker } = this.driver;
       if (lostWorker === undefined) this.freePages();
       else void lostWorker.then(() => this.freePages());
@@ -140,6 +144,7 @@ class ScanRun {
       state = reply.state;
       this.driver.hasSentPages = reply.pages.length > 0;
       if (reply.done) return this.finish(reply);
+      this.driver.pageBudget?.count(reply.state.pages, this.sink.unsentBytes ?? 0);
       await this.waitForReceiver();
       this.sendProgress();
       const problem = fetchesEarly ? undefined : await this.fetchNextInput(reply, answer.wanted);
@@ -304,6 +309,19 @@ class ScanRun {
       void this.sink.drained?.().then(done);
     });
   }
+}
+
+function createPageBudget(
+  { shard, deadlineAtMs, spec }: PlannedScan,
+  { pageBytes, clock, metrics }: ScanDeps,
+  sink: ScanSink,
+  { stop }: ScanSignals,
+): PageBudget | undefined {
+  if (pageBytes === undefined || sink.whenSent === undefined) return undefined;
+  const bytesMax = estimatePagesBytes(spec);
+  const budget = new PageBudget({ pageBytes, clock, metrics }, { shard, deadlineAtMs, bytesMax, stop });
+  sink.whenSent(() => budget.release());
+  return budget;
 }
 
 /** A group without a filter has no dialect, and neither has a refused entry. */

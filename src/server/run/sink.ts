@@ -64,6 +64,10 @@ interface ScanEvents {
    * receiver pauses only its own scan and occupies no worker.
    */
   drained?(): Promise<void>;
+  /** The bytes that the receiver has yet to read. */
+  readonly unsentBytes?: number;
+  /** Calls `done` once the whole reply has been sent, or never will be. Only with it do pages count as memory in use. */
+  whenSent?(done: () => void): void;
 }
 
 /** For a scan with the encoding `plain`. */

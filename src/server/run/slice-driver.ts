@@ -42,6 +42,7 @@ import type { BodyMemory } from './body-memory.js';
 import { compileMsOf, schemaCompileMs } from './compile-time.js';
 import { acquire } from './acquire.js';
 import { metSchemas, type OwnSchemas } from './fetched-schemas.js';
+import type { PageBudget } from './page-budget.js';
 import type { Registries } from './registries.js';
 import type { RunMetrics } from './run-metrics.js';
 import type { ScanObserver } from './scan-observer.js';
@@ -76,6 +77,8 @@ export interface PlannedScan {
 export interface ScanDeps {
   readonly pool: Pick<TaskPool, 'run'>;
   readonly turns: FairSemaphore;
+  /** The memory for pages. Without it, pages aren't counted. */
+  readonly pageBytes?: FairSemaphore;
   readonly metrics: RunMetrics;
   readonly clock: Clock;
   readonly pageMemory?: PageMemory | undefined;
@@ -99,6 +102,8 @@ export interface SliceDriver {
   chunk: LogChunk | undefined;
   /** True if the previous slice sent a page of results. */
   hasSentPages?: boolean;
+  /** If set, a slice first waits for the memory of its pages. */
+  pageBudget?: PageBudget | undefined;
   /** Set if a slice lost its worker. Resolves when that thread has really stopped. */
   lostWorker?: Promise<void>;
   /**
@@ -171,8 +176,13 @@ export async function driveSlices<Result>(
       const isDeferrable =
         task.kind === 'slice' && task.state !== null && !driver.hasSentPages && hasLongSlices(scan.spec);
       const ask = { shard: scan.shard, units: 1, deadlineAtMs: waitEndsAtMs, isDeferrable };
+      await driver.pageBudget?.reserve(task.kind === 'slice' && task.state === null);
       const turn = await acquire(turns, ask, clock, signals.disconnected);
       if (turn === null || 'refusal' in turn) return turn;
+      if (driver.pageBudget?.confirm() === false) {
+        turn.permit.release(clock.nowMs());
+        return driver.run<T>(task, waitEndsAtMs);
+      }
       try {
         if (scan.mayRead?.() === false) return { problem: REVOKED };
         const told = met === undefined ? task : { ...task, registry, answers: met.answers };

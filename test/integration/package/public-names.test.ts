@@ -8,7 +8,7 @@ const ROOT = join(import.meta.dirname, '../../..');
 
 /**
  * Defaults that have changed. The limits refuse nothing that they allowed, clients get only codecs that they have, and no
- * record waits longer.
+ * record waits longer. A share of `memory.max` has its earlier size wherever the memory suffices.
  */
 const CHANGED = new Map([
   ['setting catalog.definitions = 1024', 'setting catalog.definitions = 16384'],
@@ -16,6 +16,10 @@ const CHANGED = new Map([
   ['setting limits.max_payload_bytes = "1 MiB"', 'setting limits.max_payload_bytes = "16 MiB"'],
   ['setting kafka.compression = "none"', 'setting kafka.compression = "auto"'],
   ['setting kafka.tail_interval = "20ms"', 'setting kafka.tail_interval = "auto"'],
+  ['setting admission.inline_bytes_max = "256 MiB"', 'setting admission.inline_bytes_max = "auto"'],
+  ['setting kafka.cache_max = "64 MiB"', 'setting kafka.cache_max = "auto"'],
+  ['setting kafka.buffer_max = "128 MiB"', 'setting kafka.buffer_max = "auto"'],
+  ['setting columns.memory_max = "64 MiB"', 'setting columns.memory_max = "auto"'],
 ]);
 
 /** Commands that send their filter to a service have always refused these flags. They still say why, but no help lists them. */

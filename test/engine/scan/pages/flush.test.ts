@@ -3,7 +3,7 @@
  * scans are held to the same rules in `pages.property.test.ts`.
  */
 import { describe, expect, test } from 'vitest';
-import { OPEN_PAGES_BYTES_MAX } from '../../../../src/core/limits/limits.js';
+import { openPagesBytesMax } from '../../../../src/engine/scan/pages/page-bytes.js';
 import { encodeHeaders } from '../../../../src/engine/segment/header-encode.js';
 import { releaseTests } from '../../../support/release-test.js';
 import { encodeIggySegment } from '../../../support/segment/iggy-frames.js';
@@ -127,7 +127,7 @@ releaseTests('open pages that together reach what a scan may hold', () => {
     expect(result.pages.some(({ stop }) => stop === 'flushed')).toBe(true);
     // No slice delivered more than a scan may hold and the record on which it ended.
     for (const { bytesReturned } of result.counters) {
-      expect(bytesReturned).toBeLessThan(OPEN_PAGES_BYTES_MAX + 4 * 2 ** 20);
+      expect(bytesReturned).toBeLessThan(openPagesBytesMax(spec) + 4 * 2 ** 20);
     }
     expect(result.slices).toBeGreaterThan(filters);
     expect(result.counters.reduce((sum, one) => sum + one.matched, 0)).toBe(filters * records);
