@@ -145,7 +145,8 @@ export const RecordBatchSchema = Type.Object(
   {
     format: words(
       ['iggy', 'ndjson', 'kafka'],
-      '`iggy` covers all Iggy formats. `kafka` means uncompressed record batches with magic 2.',
+      '`iggy` covers all Iggy formats. `kafka` means uncompressed record batches with magic 2, of which the last may ' +
+        'be a control batch without records.',
     ),
     bytes: Bytes,
     positions: Type.Array(Uint53, {

@@ -212,6 +212,7 @@ export class ActiveFilters {
     pass[LAST_OFFSET] = frame.offset;
     pass[LAST_SEGMENT] = location.segment;
     pass[LAST_POSITION] = location.position;
+    this.context.leaderEpoch = location.origin.leaderEpoch;
     pass[LAST_FINGERPRINT] = location.fingerprint;
     pass[LAST_TIMESTAMP] = frame.timestampHigh * 2 ** 32 + frame.timestampLow;
   }
@@ -227,6 +228,7 @@ export class ActiveFilters {
     pass[LAST_OFFSET] = offset;
     pass[LAST_SEGMENT] = location.segment;
     pass[LAST_POSITION] = location.position;
+    this.context.leaderEpoch = location.origin.leaderEpoch;
   }
 
   /** Notes the bytes of a torn write just before `offset`. They are counted on the page that examines that record. */

@@ -18,7 +18,7 @@ import type { SegmentSource } from '../source/segment-source.js';
 import type { BlockJumps } from './columns/block-jumps.js';
 import { ANY_FILTER } from './columns/block-pruner.js';
 import { type CheckResult, CHECK_GO_ON, type SliceControl } from './control.js';
-import type { SliceContext } from './pages/filter-pager.js';
+import type { FrameLocation, SliceContext } from './pages/filter-pager.js';
 import type { ActiveFilters } from './active-filters.js';
 import type { SegmentBlocks } from './columns/segment-blocks.js';
 import type { ScanCursorState } from './task.js';
@@ -49,7 +49,7 @@ export class RecordLoop {
   /** True while no filter is a candidate for the records being read. */
   private isQuiet = false;
   /** Where the current frame is. The object is reused for every record. */
-  readonly place = { segment: 0, position: 0, fingerprint: 0 };
+  readonly place: { -readonly [K in keyof FrameLocation]: FrameLocation[K] };
   /** True if the log is identified by stamps: a record's offset, position, fingerprint and time. */
   private readonly isStamped: boolean;
   /** The open segment's columns (cached field values that let a scan skip records). Null if it can't have any. */
@@ -62,6 +62,7 @@ export class RecordLoop {
 
   constructor(deps: RecordLoopDeps, last: ScanCursorState['last']) {
     this.deps = deps;
+    this.place = { segment: 0, position: 0, fingerprint: 0, origin: deps.cursor.origin };
     this.isStamped = deps.context.spec.log?.stamps !== undefined;
     const { until } = deps.context.spec;
     this.until = until === undefined ? null : new Until(until);

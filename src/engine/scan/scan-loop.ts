@@ -72,6 +72,9 @@ export class ScanPass {
     this.phase = state.phase;
     this.segment = state.segment;
     this.mark = { ...state.mark };
+    // The cursor is shared by all scans of a worker, so it still describes a batch of another scan.
+    deps.cursor.origin.leaderEpoch = deps.context.leaderEpoch = state.leaderEpoch ?? -1;
+    deps.cursor.origin.isLogAppendTime = false;
     this.records = new RecordLoop(deps, state.last);
     this.transactions = new TransactionOutcomes(deps.context.spec.segments, (index) =>
       this.opened[index] ? deps.openSegment(index) : undefined,
@@ -108,6 +111,7 @@ export class ScanPass {
       opened,
       last: last.offset === NONE ? null : last,
       frontier: this.deps.context.frontier,
+      leaderEpoch: this.deps.context.leaderEpoch,
     };
   }
 

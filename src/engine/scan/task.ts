@@ -11,6 +11,7 @@ import type { ColumnReport, MadeBlock, WantedBlock } from './columns/exchange.js
 import type { Problem } from '../../core/error-codes.js';
 import type { TimeCounts } from '../../core/histogram.js';
 import type { TimeOrder } from '../../core/time-order.js';
+import type { BatchOrigin } from '../segment/batch.js';
 import type { SegmentFormatName } from '../segment/formats.js';
 import type { CursorMark } from '../source/cursor-place.js';
 import type { StoreGrants } from '../source/files/links.js';
@@ -157,6 +158,8 @@ export interface ScanCursorState {
   readonly last: { readonly segment: number; readonly offset: number; readonly mark: CursorMark } | null;
   /** Highest offset known so far, −1 if none. */
   readonly frontier: number;
+  /** As `SliceContext.leaderEpoch`. */
+  readonly leaderEpoch?: number | undefined;
 }
 
 /** An open page between two slices (`scan/pages/page.ts`). Its arrays are shared or transferred, not copied. */
@@ -167,10 +170,17 @@ export interface OpenPageState {
   readonly bytesUsed: number;
   readonly recordCount: number;
   readonly places: Float64Array<ArrayBuffer>;
-  readonly batchFirst: number;
+  readonly batch?: OpenBatch | undefined;
   readonly unevaluated: { readonly cells: Float64Array<ArrayBuffer>; readonly count: number } | null;
   readonly runs?: CountedRun[];
   readonly tooLargeOffsets?: number[];
+}
+
+/** The last batch of an open page. The offset and the time are those of its first record. */
+export interface OpenBatch extends BatchOrigin {
+  readonly position: number;
+  readonly offset: number;
+  readonly timestampUs: number;
 }
 
 export interface PageOut {

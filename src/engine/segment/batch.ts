@@ -13,8 +13,16 @@
  */
 import type { FrameFault, FrameStatus } from './frame.js';
 
+/** What Kafka stores once for all records of a batch, and a reply must keep when it puts them into new batches. */
+export interface BatchOrigin {
+  /** −1 if the format has none. */
+  leaderEpoch: number;
+  /** True if the broker has set the timestamps, and false if the producer has. */
+  isLogAppendTime: boolean;
+}
+
 /** One batch: its place in the buffer handed to the reader, and what it covers. Reused for every batch. */
-export class Batch {
+export class Batch implements BatchOrigin {
   /** Position of the first byte. It is set with every status, so that a corrupt or cut-off batch can be located. */
   start = 0;
   /** Past the last byte: where the next batch starts. */
@@ -22,6 +30,8 @@ export class Batch {
   /** The batch's offset range. Progress is based on this, because the batch may have fewer records, or none. */
   firstOffset = 0;
   lastOffset = 0;
+  leaderEpoch = -1;
+  isLogAppendTime = false;
   /** False if it has no visible record: it is a control batch, empty or aborted. */
   hasRecords = false;
   /** With `reportsProducers`: the producer, if the batch has records of a transaction. */
@@ -66,8 +76,6 @@ export interface BatchReader {
   readonly hasUncheckedOffsets?: boolean;
   /** True if `write` runs the prefilter, the kernel's quick test that rules records out. If not, the cursor runs it. */
   readonly sifts?: boolean;
-  /** True if the last batch that was read has Kafka's timestamp type LogAppendTime. */
-  readonly isLogAppendTime?: boolean;
 
   /** Reads the prefix in `bytes[0, end)`, where `end` ≥ prefixBytes unless the segment is shorter. OK or CORRUPT. */
   readPrefix(bytes: Uint8Array, end: number, batch: Batch): FrameStatus;
@@ -90,7 +98,7 @@ export interface BatchReader {
     offset: number,
     offsetEnd: number,
   ): number;
-  /** Sets `next` and `lastOffset` for the batch of the last run that starts at `bytes[at]`. */
+  /** Sets `next`, `lastOffset` and the `BatchOrigin` for the batch of the last run that starts at `bytes[at]`. */
   readInRun?(bytes: Uint8Array, at: number, batch: Batch): void;
 
   /** Describes the batch that `read` saw last; absent if batches are single records. */

@@ -5,6 +5,7 @@
  * A page is one reply to a scan. It collects each matching record as a frame: the bytes of that one record. Most
  * formats use the common layout of `plain-frame.ts`, the "plain frame", for which this file also has accessors.
  */
+import type { BatchOrigin } from './batch.js';
 import { readU32 } from './little-endian.js';
 import { MARK_NULL_PAYLOAD, MARK_ODD_HEADERS, PLAIN_HEADER_BYTES, readMarks } from './plain-frame.js';
 import type { RecordParts } from './record-parts.js';
@@ -35,8 +36,10 @@ export interface ReplyBatches {
   readonly moreBytes: number;
   /** True if `offset` is too far from `first`, the batch's first offset, to be stored in the same batch. */
   needsNewBatch(first: number, offset: number): boolean;
+  /** True if a record from `next` may follow a batch's first record, which is from `first` and `apartMs` older. */
+  canJoin(first: BatchOrigin, next: BatchOrigin, apartMs: number): boolean;
   /** Writes the header of a batch at `into[at]`, for the frame at `frameStart`. Returns where its first record goes. */
-  begin(into: Uint8Array, at: number, frames: Uint8Array, frameStart: number): number;
+  begin(into: Uint8Array, at: number, frames: Uint8Array, frameStart: number, origin: BatchOrigin): number;
   /**
    * Writes a frame as a record at `into[at]`, in the batch that starts at `batchAt`. Returns the position after the
    * record. The record is always shorter than the frame.
@@ -44,6 +47,8 @@ export interface ReplyBatches {
   add(into: Uint8Array, at: number, batchAt: number, frames: Uint8Array, frameStart: number, frameEnd: number): number;
   /** Finishes the batches that fill `bytes[0, end)`. */
   seal(bytes: Uint8Array, end: number): void;
+  /** Returns a batch without records that moves a consumer past `offset`. */
+  buildMarker(offset: number, leaderEpoch: number): Uint8Array;
 }
 
 /** Returns the timestamp of the plain frame at `start`, in microseconds. Beyond 2^53 it is rounded. */

@@ -11,7 +11,7 @@
  */
 import type { Kernel } from '../../core/kernel.js';
 import { OFFSET_MAX } from '../../core/limits/limits.js';
-import { Batch, type BatchReader } from '../segment/batch.js';
+import { Batch, type BatchOrigin, type BatchReader } from '../segment/batch.js';
 import {
   FRAME_CORRUPT,
   FRAME_END,
@@ -53,6 +53,8 @@ export class BatchFeed {
   position = 0;
   /** Segment position of the most recently accepted batch. */
   batchPosition = 0;
+  /** Of the most recently accepted batch. `open` keeps it, because the next segment may have no batch. */
+  readonly origin: BatchOrigin = { leaderEpoch: -1, isLogAppendTime: false };
   /** Highest offset of the finished batches, or −1 before the first. */
   reachedOffset = -1;
   damagePosition = 0;
@@ -101,7 +103,10 @@ export class BatchFeed {
     this.#loaded ??= new LoadedBytes(new ReadBuffer(ORDINARY_BYTES, this.#kernel, 'packed'));
     this.#loaded.open(source);
     this.#reader = reader;
+    // Only Kafka's reader sets these three.
     this.#batch.producerId = undefined;
+    this.#batch.leaderEpoch = -1;
+    this.#batch.isLogAppendTime = false;
     this.#options = options;
     this.#hasChecked = false;
     this.skippedBytes = 0;
@@ -136,10 +141,6 @@ export class BatchFeed {
   /** True from a batch's first record until the step after its last. The small batches of a run don't count. */
   get isInBatch(): boolean {
     return this.#isUnpacked;
-  }
-
-  get isLogAppendTime(): boolean {
-    return this.#reader.isLogAppendTime === true;
   }
 
   /** Highest offset that the segment's prefix announces; −1 if there is none. */
@@ -231,8 +232,14 @@ export class BatchFeed {
   #enterBatchOfRun(): void {
     this.#reader.readInRun!(this.#loaded.readBuffer.bytes, this.#loaded.at, this.#batch);
     this.lastInBatch = this.#batch.lastOffset;
+    this.#acceptBatch();
+  }
+
+  #acceptBatch(): void {
     this.batchPosition = this.position;
     this.hasBegun = true;
+    this.origin.leaderEpoch = this.#batch.leaderEpoch;
+    this.origin.isLogAppendTime = this.#batch.isLogAppendTime;
   }
 
   #take(into: Uint8Array, end: number): FeedStatus {
@@ -249,8 +256,7 @@ export class BatchFeed {
     }
     this.#isResumed = false;
     this.#isAtStart = false;
-    this.hasBegun = true;
-    this.batchPosition = this.position;
+    this.#acceptBatch();
     const { onBatch } = this.#options;
     if (onBatch !== undefined && this.#reader.describe !== undefined) {
       onBatch(this.#reader.describe(this.#loaded.readBuffer.bytes, batch), batch, this.position);

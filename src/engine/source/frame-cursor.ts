@@ -17,7 +17,7 @@
 import type { Kernel, Prefilter } from '../../core/kernel.js';
 import { BATCH_BYTES_MAX } from '../../core/limits/limits.js';
 import { MARKS } from '../../core/record/record-marks.js';
-import type { BatchReader } from '../segment/batch.js';
+import type { BatchOrigin, BatchReader } from '../segment/batch.js';
 import {
   FRAME_CORRUPT,
   FRAME_END,
@@ -206,7 +206,12 @@ export class FrameCursor {
 
   /** True if the last batch that was read has Kafka's timestamp type LogAppendTime. */
   get isLogAppendTime(): boolean {
-    return this.#feed?.isLogAppendTime === true;
+    return this.#feed?.origin.isLogAppendTime === true;
+  }
+
+  /** Of the batch that has `frame`, or else of the last batch that was read. The object is reused for every batch. */
+  get origin(): BatchOrigin {
+    return this.#batches.origin;
   }
 
   /** True if a cursor that is opened here would have to check and unpack the current batch again. */

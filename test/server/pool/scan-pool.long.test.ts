@@ -65,7 +65,6 @@ it('open pages move to the worker instead of being copied', async () => {
     bytesUsed: 0,
     recordCount: 0,
     places,
-    batchFirst: 0,
     unevaluated: null,
   };
   const table = new Float64Array(26);

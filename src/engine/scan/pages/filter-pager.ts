@@ -15,6 +15,7 @@ import { identityMembers, identityOfStamp } from '../../../core/log-identity.js'
 import { kafkaIdentityAt } from '../../../core/same-log.js';
 import { NO_REASON, type Outcome, REASON_NAMES, SCHEMA_PENDING, TOO_LARGE } from '../../../core/record/verdict.js';
 import type { EvaluationLimits } from '../../filter/ir.js';
+import type { BatchOrigin } from '../../segment/batch.js';
 import type { FrameFormat } from '../../segment/formats.js';
 import type { Frame } from '../../segment/frame.js';
 import { writeContinuation, type ContinuationHint } from '../../../api/continuation.js';
@@ -55,6 +56,8 @@ export interface SliceContext {
   readonly faultFacts: FactsOfFault;
   /** Highest offset known so far, −1 if none. */
   frontier: number;
+  /** Kafka's leader epoch at the last offset that the pass has finished. −1 or absent if it isn't known. */
+  leaderEpoch?: number;
   /** How many offsets after the frontier an open transaction hides, if any. */
   heldBack?: number | undefined;
   /** Called with the memory that each delivered record takes. Ends the slice when the scan's limit is reached. */
@@ -75,6 +78,7 @@ export interface FrameLocation {
   readonly position: number;
   /** The frame's fingerprint, if the log is identified by its records (`core/log-identity.ts`). */
   readonly fingerprint: number;
+  readonly origin: BatchOrigin;
 }
 
 /** A stop and its details. `budget: pages` appears only in the end frame. */
@@ -243,12 +247,11 @@ export class FilterPager {
       this.stopAt(stored, frameLocation, { stop: 'oversized_record', fault });
       return;
     }
-    const pageBytes = table.pageReplyBytes(index) + replyBytes + this.page!.batchBytes(offset);
+    const pageBytes = table.pageReplyBytes(index) + replyBytes + this.page!.batchBytes(frame, frameLocation.origin);
     if (pageBytes > budgets.replyBytes && table.pageDelivered(index) > 0 && !this.fill('reply_bytes')) return;
     const page = this.page!;
     this.classify(reason === NO_REASON ? MATCHED : UNEVALUATED, stored, frameLocation);
-    table.addReplyBytes(index, replyBytes + page.batchBytes(offset));
-    page.keep(output.bytes, frame);
+    table.addReplyBytes(index, replyBytes + page.keep(output.bytes, frame, frameLocation.origin));
     if (!output.isAsStored) page.catchUp();
     context.kept(replyBytes + OVERHEAD_PER_RECORD);
     if (reason === NO_REASON) {
@@ -327,6 +330,7 @@ export class FilterPager {
     Object.assign(change, offsets, torn, { continuation });
     this.isChanged = true;
     const counts = table.pageCounts(index);
+    if (last >= 0) this.page!.markProgress(last, context.leaderEpoch ?? -1, context.budgets.replyBytes);
     const written = writePage(context, entry, context.frameFormat, this.page!, counts, {
       stop,
       ...rest,

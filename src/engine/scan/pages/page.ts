@@ -13,6 +13,7 @@
  */
 import { PAGE_BYTES_FIRST } from '../../../core/limits/limits.js';
 import { type Reason, REASON_NAMES } from '../../../core/record/verdict.js';
+import type { BatchOrigin } from '../../segment/batch.js';
 import { copyToPage } from '../../segment/copy-chunk.js';
 import { type FrameFormat, REPLY_FORMATS } from '../../segment/formats.js';
 import type { Frame } from '../../segment/frame.js';
@@ -20,7 +21,7 @@ import type { ReplyBatches } from '../../segment/reply-format.js';
 import type { CountedRun } from './plain-page.js';
 import type { PageBuffers } from './page-buffers.js';
 import type { ReplyForm, ScanSpec } from '../plan/spec.js';
-import type { OpenPageState } from '../task.js';
+import type { OpenBatch, OpenPageState } from '../task.js';
 
 /**
  * The initial capacity of an open page's record list, at 16 bytes each; it grows fourfold. PERF: V8 keeps a typed array
@@ -76,8 +77,7 @@ export class OpenPage {
   tooLargeOffsets: number[] | undefined;
   /** Two cells per record: its offset, and where it starts in `bytes`. */
   private recordIndex: Float64Array<ArrayBuffer>;
-  /** The index of the first record of the last batch. */
-  private batchFirst: number;
+  private batch: OpenBatch | undefined;
   private readonly buffers: PageBuffers;
   /** Two cells per unevaluated record: its offset and its reason. Null before the first. */
   private faults: Float64Array<ArrayBuffer> | null;
@@ -99,7 +99,7 @@ export class OpenPage {
     this.runs = state?.runs ?? [];
     this.tooLargeOffsets = state?.tooLargeOffsets;
     this.recordIndex = state?.places ?? new Float64Array(0);
-    this.batchFirst = state?.batchFirst ?? 0;
+    this.batch = state?.batch;
     this.faults = state?.unevaluated?.cells ?? null;
     this.faultCount = state?.unevaluated?.count ?? 0;
   }
@@ -151,10 +151,10 @@ export class OpenPage {
 
   /** Returns the state for the next slice. The buffers go with it, so don't use the page afterwards. */
   save(filter: number): OpenPageState {
-    const { bytes, bytesUsed, recordCount, recordIndex, batchFirst, faults, runs, tooLargeOffsets } = this;
+    const { bytes, bytesUsed, recordCount, recordIndex, batch, faults, runs, tooLargeOffsets } = this;
     const unevaluated = faults === null ? null : { cells: faults, count: this.faultCount };
     const rare = { ...(runs.length > 0 && { runs }), ...(tooLargeOffsets && { tooLargeOffsets }) };
-    return { filter, bytes, bytesUsed, recordCount, places: recordIndex, batchFirst, unevaluated, ...rare };
+    return { filter, bytes, bytesUsed, recordCount, places: recordIndex, batch, unevaluated, ...rare };
   }
 
   /** Gives the buffer back. The page has been encoded and must not be used any more. */
@@ -168,48 +168,64 @@ export class OpenPage {
     this.source = null;
   }
 
-  /** Returns the batch overhead that the record with this offset adds toward `max_reply_bytes`. */
-  batchBytes(offset: number): number {
-    const { batches } = this;
-    return batches !== 'none' && this.beginsBatch(batches.writer, offset) ? batches.writer.moreBytes : 0;
+  /** Returns the batch overhead that the record would add toward `max_reply_bytes`. */
+  batchBytes(frame: Frame, origin: BatchOrigin): number {
+    const { batches, batch } = this;
+    if (batches === 'none') return 0;
+    const { writer } = batches;
+    const canJoin =
+      batch !== undefined &&
+      !writer.needsNewBatch(batch.offset, frame.offset) &&
+      writer.canJoin(batch, origin, (timestampUsOf(frame) - batch.timestampUs) / 1000);
+    return canJoin ? 0 : writer.moreBytes;
   }
 
-  private beginsBatch(writer: ReplyBatches, offset: number): boolean {
-    return this.recordCount === 0 || writer.needsNewBatch(this.offset(this.batchFirst), offset);
-  }
-
-  /** Keeps the parts of the record that the reply form needs. The caller updates the counts. */
-  keep(source: Uint8Array, frame: Frame): void {
-    if (this.form === 'count') return;
+  /** Keeps the parts of the record that the reply form needs, and returns its `batchBytes`. The caller counts it. */
+  keep(source: Uint8Array, frame: Frame, origin: BatchOrigin): number {
+    if (this.form === 'count') return 0;
     const { batches } = this;
-    if (batches !== 'none' && this.beginsBatch(batches.writer, frame.offset)) {
-      this.batchFirst = this.recordCount;
-      if (batches.isWritten) this.beginBatch(batches.writer, source, frame);
-    }
+    const batchBytes = this.batchBytes(frame, origin);
+    if (batchBytes > 0) this.beginBatch(source, frame, origin);
     this.note(frame.offset);
     if (batches !== 'none' && batches.isWritten) {
       this.addToBatch(batches.writer, source, frame);
-      return;
-    }
-    if (this.form === 'offsets') return;
-    if (this.form === 'records') {
+    } else if (this.form === 'records') {
       this.append(source, frame.frameStart, frame.frameEnd);
-    } else {
+    } else if (this.form === 'headers') {
       this.append(source, frame.frameStart, frame.payloadStart);
       this.append(source, frame.payloadEnd, frame.frameEnd);
     }
+    return batchBytes;
   }
 
-  private beginBatch(writer: ReplyBatches, source: Uint8Array, { frameStart }: Frame): void {
-    this.reserve(this.bytesUsed, writer.headerBytes);
-    this.bytesUsed = writer.begin(this.buffer, this.bytesUsed, source, frameStart);
+  /**
+   * Ends the page's batches with a marker that moves a consumer past `lastOffset`, unless the last record does that. A
+   * page with records gets no marker that would take it beyond `bytesMax`, since its records move the consumer too.
+   */
+  markProgress(lastOffset: number, leaderEpoch: number, bytesMax: number): void {
+    const { batches, recordCount, bytesUsed } = this;
+    if (batches === 'none' || !batches.isWritten) return;
+    if (recordCount > 0 && this.offset(recordCount - 1) === lastOffset) return;
+    const marker = batches.writer.buildMarker(lastOffset, leaderEpoch);
+    if (recordCount > 0 && bytesUsed + marker.length > bytesMax) return;
+    this.reserve(bytesUsed, marker.length);
+    this.buffer.set(marker, bytesUsed);
+    this.bytesUsed += marker.length;
+  }
+
+  private beginBatch(source: Uint8Array, frame: Frame, origin: BatchOrigin): void {
+    const { batches, bytesUsed: position } = this;
+    const { leaderEpoch, isLogAppendTime } = origin;
+    this.batch = { position, offset: frame.offset, timestampUs: timestampUsOf(frame), leaderEpoch, isLogAppendTime };
+    if (batches === 'none' || !batches.isWritten) return;
+    this.reserve(position, batches.writer.headerBytes);
+    this.bytesUsed = batches.writer.begin(this.buffer, position, source, frame.frameStart, origin);
   }
 
   private addToBatch(writer: ReplyBatches, source: Uint8Array, { frameStart, frameEnd }: Frame): void {
-    const batchAt = this.position(this.batchFirst) - writer.headerBytes;
     // A record is shorter in a batch than in its frame.
     this.reserve(this.bytesUsed, frameEnd - frameStart);
-    this.bytesUsed = writer.add(this.buffer, this.bytesUsed, batchAt, source, frameStart, frameEnd);
+    this.bytesUsed = writer.add(this.buffer, this.bytesUsed, this.batch!.position, source, frameStart, frameEnd);
   }
 
   private note(offset: number): void {
@@ -251,6 +267,10 @@ export class OpenPage {
     copyToPage(buffer, 0, written, this.buffer, 0);
     buffers.give(buffer);
   }
+}
+
+function timestampUsOf({ timestampHigh, timestampLow }: Frame): number {
+  return timestampHigh * 2 ** 32 + timestampLow;
 }
 
 /** Returns `cells`, or a longer copy if all of them are used. */

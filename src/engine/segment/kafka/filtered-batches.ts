@@ -1,14 +1,9 @@
 /**
  * Writes the batches that a consumer gets in place of the fetched ones (docs/contract/kafka-progress.md).
  *
- * A batch runs from its first kept record to its last, and has the leader epoch and timestamp type of the fetched one.
- * It has no producer and belongs to no transaction, because the markers that end transactions are left out. Messages of
- * magic 0 and 1 become batches of magic 2.
+ * `batch-writer.ts` writes the batches, and this file compresses them again.
  *
  * A few records compress badly. So a *joined* batch has the matches of several compressed batches.
- *
- * A progress marker moves a consumer past offsets without a match. It is a transactional COMMIT of 78 bytes, with a
- * producer id that no real producer has. The marker for librdkafka has no record.
  */
 import {
   AUTO_PACKED_BYTES_MIN,
@@ -17,14 +12,12 @@ import {
   BATCH_BUFFER_BYTES_KEPT,
   WHOLE_BATCH_BYTES_MIN,
 } from '../../../core/limits/fetch-filter-limits.js';
-import { crc32cOf } from '../checksum.js';
-import { BATCH_MORE_BYTES, BatchWriter } from './batch-writer.js';
+import type { BatchOrigin } from '../batch.js';
+import { BATCH_MORE_BYTES, BatchWriter, PROGRESS_BATCH_BYTES, sealBatch } from './batch-writer.js';
 import {
   BASE_TIMESTAMP_AT,
   BATCH_ATTRIBUTES_AT,
-  BATCH_CRC_AT,
   CODEC_BITS,
-  CONTROL_BIT,
   LAST_OFFSET_DELTA_AT,
   LEADER_EPOCH_AT,
   LENGTH_AT,
@@ -33,13 +26,9 @@ import {
   MAGIC_AT,
   MAX_TIMESTAMP_AT,
   MESSAGE_ATTRIBUTES_AT,
-  PRODUCER_EPOCH_AT,
-  PRODUCER_ID_AT,
   readLong,
   RECORD_COUNT_AT,
   RECORDS_AT,
-  TRANSACTIONAL_BIT,
-  writeLong,
 } from './layout.js';
 import { GZIP, LZ4, type Packed, packRecords, packWithin, SNAPPY } from './pack.js';
 
@@ -53,12 +42,6 @@ import { GZIP, LZ4, type Packed, packRecords, packWithin, SNAPPY } from './pack.
  * | `auto_lz4`  | the same, but LZ4 stands in for gzip and zstd, which some builds of librdkafka lack         |
  */
 export type Compression = 'none' | 'keep' | 'auto' | 'auto_gzip' | 'auto_lz4';
-
-/**
- * Batches whose timestamps are further apart aren't joined. Some clients read a record's delta as 32 bits, or add it to
- * another time than −1 if the first record has no timestamp.
- */
-const JOINED_MS_MAX = 2 ** 30;
 
 const NO_BATCH = -1;
 const NOTHING = new Uint8Array(0);
@@ -117,14 +100,9 @@ export class FilteredBatches {
     const fetched = this.#fetched;
     const first = this.#fetchedAt;
     if (at - first > spanMax || !isBatch(fetched, first) || !isBatch(fetched, at)) return false;
-    const attributes = attributesOf(fetched, at);
-    // With LogAppendTime, consumers give all records the header's time.
-    const apartMsMax = (attributes & LOG_APPEND_TIME_BIT) === 0 ? JOINED_MS_MAX : 0;
-    return (
-      ((attributes ^ attributesOf(fetched, first)) & (CODEC_BITS | LOG_APPEND_TIME_BIT)) === 0 &&
-      leaderEpochOf(fetched, at) === leaderEpochOf(fetched, first) &&
-      Math.abs(timestampOf(fetched, at) - readLong(this.#view, this.#batchAt + BASE_TIMESTAMP_AT)) <= apartMsMax
-    );
+    if (((attributesOf(fetched, at) ^ attributesOf(fetched, first)) & CODEC_BITS) !== 0) return false;
+    const apartMs = timestampOf(fetched, at) - readLong(this.#view, this.#batchAt + BASE_TIMESTAMP_AT);
+    return writer.canJoin(originOf(fetched, first), originOf(fetched, at), apartMs);
   }
 
   /**
@@ -137,7 +115,7 @@ export class FilteredBatches {
       this.#batchAt = this.length;
       this.#fetchedAt = fetchedAt;
       this.#isAsStored = true;
-      this.length = writer.begin(this.#bytes, this.length, frames, start);
+      this.length = writer.begin(this.#bytes, this.length, frames, start, originOf(this.#fetched, fetchedAt));
     }
     if (!isAsStored || fetchedAt !== this.#fetchedAt) this.#isAsStored = false;
     this.length = writer.add(this.#bytes, this.length, this.#batchAt, frames, start, end);
@@ -153,10 +131,10 @@ export class FilteredBatches {
     if (compressRecords !== undefined) {
       this.#bytes.set(compressRecords.bytes, at + RECORDS_AT);
       this.length = at + RECORDS_AT + compressRecords.bytes.length;
+      const attributesAt = at + BATCH_ATTRIBUTES_AT;
+      this.#view.setInt16(attributesAt, this.#view.getInt16(attributesAt) | compressRecords.codec);
     }
-    this.#view.setInt32(at + LEADER_EPOCH_AT, leaderEpochOf(this.#fetched, this.#fetchedAt));
-    this.#view.setInt16(at + BATCH_ATTRIBUTES_AT, (attributes & LOG_APPEND_TIME_BIT) | (compressRecords?.codec ?? 0));
-    seal(this.#bytes, this.#view, at, this.length);
+    sealBatch(this.#bytes, this.#view, at, this.length);
   }
 
   /** Close the last batch first. */
@@ -223,42 +201,6 @@ export class FilteredBatches {
   }
 }
 
-/** One record. Its key is version 0 and type 1 (COMMIT); its value is version 0 and coordinator epoch 0. */
-const COMMIT_RECORD = Uint8Array.of(32, 0, 0, 0, 8, 0, 0, 0, 1, 12, 0, 0, 0, 0, 0, 0, 0);
-/** Brokers count producer ids up from 0. */
-const UNUSED_PRODUCER_ID = Number.MAX_SAFE_INTEGER;
-
-export const PROGRESS_BATCH_BYTES = RECORDS_AT + COMMIT_RECORD.length;
-
-/** A control batch with a COMMIT record, or with no record, as compaction leaves it. */
-export type Marker = 'commit' | 'empty';
-
-/** Returns a marker that moves a consumer past `offset`. Pass the epoch and time of the batch that reached `offset`. */
-export function progressBatch(marker: Marker, offset: number, leaderEpoch: number, timestamp: number): Uint8Array {
-  const bytes = Buffer.allocUnsafe(marker === 'commit' ? PROGRESS_BATCH_BYTES : RECORDS_AT).fill(0);
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-  writeLong(view, 0, offset);
-  view.setInt32(LEADER_EPOCH_AT, leaderEpoch);
-  view.setInt8(MAGIC_AT, 2);
-  view.setInt16(BATCH_ATTRIBUTES_AT, TRANSACTIONAL_BIT | CONTROL_BIT);
-  writeLong(view, BASE_TIMESTAMP_AT, timestamp);
-  writeLong(view, MAX_TIMESTAMP_AT, timestamp);
-  writeLong(view, PRODUCER_ID_AT, UNUSED_PRODUCER_ID);
-  // A marker has no base sequence.
-  view.setInt32(PRODUCER_EPOCH_AT + 2, -1);
-  if (marker === 'commit') {
-    view.setInt32(RECORD_COUNT_AT, 1);
-    bytes.set(COMMIT_RECORD, RECORDS_AT);
-  }
-  seal(bytes, view, 0, bytes.length);
-  return bytes;
-}
-
-function seal(bytes: Uint8Array, view: DataView, at: number, end: number): void {
-  view.setInt32(at + LENGTH_AT, end - at - LENGTH_COUNTS_FROM);
-  view.setUint32(at + BATCH_CRC_AT, crc32cOf(bytes, at + BATCH_ATTRIBUTES_AT, end));
-}
-
 function sizeOf(fetched: DataView, at: number): number {
   return LENGTH_COUNTS_FROM + fetched.getInt32(at + LENGTH_AT);
 }
@@ -282,6 +224,11 @@ function attributesOf(fetched: DataView, at: number): number {
   return isBatch(fetched, at)
     ? fetched.getInt16(at + BATCH_ATTRIBUTES_AT)
     : fetched.getUint8(at + MESSAGE_ATTRIBUTES_AT);
+}
+
+function originOf(fetched: DataView, at: number): BatchOrigin {
+  const isLogAppendTime = (attributesOf(fetched, at) & LOG_APPEND_TIME_BIT) !== 0;
+  return { leaderEpoch: leaderEpochOf(fetched, at), isLogAppendTime };
 }
 
 /** Returns −1 for a message of magic 0 or 1, which has no leader epoch. */

@@ -33,6 +33,7 @@ import {
   CONTROL_BIT,
   HEAD_BYTES,
   LAST_OFFSET_DELTA_AT,
+  LEADER_EPOCH_AT,
   LENGTH_AT,
   LENGTH_COUNTS_FROM,
   LOG_APPEND_TIME_BIT,
@@ -120,10 +121,6 @@ class KafkaReader implements BatchReader {
     this.#unpacked = options.unpacked ?? new UnpackedBytes(options.kernel);
   }
 
-  get isLogAppendTime(): boolean {
-    return this.#fields.isLogAppendTime;
-  }
-
   readPrefix(): FrameStatus {
     return FRAME_OK;
   }
@@ -192,7 +189,8 @@ class KafkaReader implements BatchReader {
     const view = this.#views.of(bytes);
     batch.next = at + LENGTH_COUNTS_FROM + view.getInt32(at + LENGTH_AT);
     batch.lastOffset = readLong(view, at) + view.getInt32(at + LAST_OFFSET_DELTA_AT);
-    this.#fields.isLogAppendTime = (view.getInt16(at + BATCH_ATTRIBUTES_AT) & LOG_APPEND_TIME_BIT) !== 0;
+    batch.leaderEpoch = view.getInt32(at + LEADER_EPOCH_AT);
+    batch.isLogAppendTime = (view.getInt16(at + BATCH_ATTRIBUTES_AT) & LOG_APPEND_TIME_BIT) !== 0;
   }
 
   /** Checks for the faults that a half-written batch can have: a wrong length or checksum. */
@@ -231,6 +229,8 @@ class KafkaReader implements BatchReader {
     if (recordCount < 0 || recordCount > lastOffset - firstOffset + 1) return 'count';
     batch.firstOffset = firstOffset;
     batch.lastOffset = lastOffset;
+    batch.leaderEpoch = view.getInt32(at + LEADER_EPOCH_AT);
+    batch.isLogAppendTime = fields.isLogAppendTime;
     const hasRecords = recordCount > 0 && lastOffset >= this.#logStart && (attributes & CONTROL_BIT) === 0;
     const isReported = hasRecords && this.#reportsProducers && (attributes & TRANSACTIONAL_BIT) !== 0;
     batch.producerId = isReported ? view.getBigInt64(at + PRODUCER_ID_AT) : undefined;
@@ -253,7 +253,10 @@ class KafkaReader implements BatchReader {
     batch.producerId = undefined;
     this.#offsetShift = 0;
     this.#setTimestamp = OWN_TIMESTAMPS;
-    this.#codec = view.getUint8(at + MESSAGE_ATTRIBUTES_AT) & CODEC_BITS;
+    const attributes = view.getUint8(at + MESSAGE_ATTRIBUTES_AT);
+    batch.leaderEpoch = -1;
+    batch.isLogAppendTime = this.#magic === 1 && (attributes & LOG_APPEND_TIME_BIT) !== 0;
+    this.#codec = attributes & CODEC_BITS;
     return this.#codec === 0 ? '' : this.#readSet(bytes, view, batch);
   }
 
@@ -277,8 +280,7 @@ class KafkaReader implements BatchReader {
     batch.firstOffset = firstOffset + this.#offsetShift;
     // Trust the inner offsets: in magic 0 the checksum covers them, but not the outer offset.
     batch.lastOffset = set.lastOffset + this.#offsetShift;
-    const isLogAppendTime = (view.getUint8(batch.start + MESSAGE_ATTRIBUTES_AT) & LOG_APPEND_TIME_BIT) !== 0;
-    if (this.#magic === 1 && isLogAppendTime) this.#setTimestamp = setTimestamp;
+    if (batch.isLogAppendTime) this.#setTimestamp = setTimestamp;
     return '';
   }
 

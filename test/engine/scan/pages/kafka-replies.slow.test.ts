@@ -188,12 +188,11 @@ describe('batches', () => {
     expect(Buffer.from(bytes).subarray(61).equals(Buffer.from(sent).subarray(61))).toBe(true);
   });
 
-  it('are the same bytes as those of the log, but for the leader, where every record of a plain batch is delivered', () => {
+  it('are the same bytes as those of the log where every record of a plain batch is delivered', () => {
     const records: KafkaRecordInput[] = [{ key: 'k', value: 'a', headers: [['h', 'v']] }, { value: null }];
     const stored = Buffer.from(kafkaBatch({ baseOffset: 7, records }));
     const request = requestOf([{ format: 'kafka', bytes: stored }], { filters: EVERYTHING });
     const delivered = Buffer.from(batchesOf(scanned(runners, request).pages[0]!).bytes);
-    stored.writeInt32BE(-1, 12);
     expect(delivered.toString('hex')).toBe(stored.toString('hex'));
   });
 });

@@ -16,7 +16,7 @@ function filled(spare: PageBuffers, length: number, fill: number): OpenPage {
 function keep(page: OpenPage, length: number, fill: number): void {
   const frame = new Frame();
   frame.frameEnd = length;
-  page.keep(new Uint8Array(length).fill(fill), frame);
+  page.keep(new Uint8Array(length).fill(fill), frame, { leaderEpoch: -1, isLogAppendTime: false });
   page.catchUp();
 }
 
