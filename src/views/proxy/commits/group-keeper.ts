@@ -18,9 +18,11 @@ import type { MissingAcl } from '../../../api/capabilities.js';
 import type { StoredView } from '../../../server/catalog/views/view.js';
 import type { ListenerSettings } from '../../../config/listener-settings.js';
 import { clientEntry } from '../../../config/name-patterns.js';
+import { BatchQueue } from '../../../core/batch-queue.js';
 import { PROCESS_CLOCK } from '../../../core/clock.js';
 import { asRefusal, Refusal } from '../../../core/error-codes.js';
 import {
+  NOTE_STEPS_AT_ONCE,
   REPLY_HELD_MS_MAX,
   RETENTION_CACHED_MS,
   SECOND_CHECK_MS,
@@ -62,7 +64,13 @@ export class GroupKeeper {
   readonly due: DueCommits = new DueCommits(this);
   /** The members on this replica, by client and group, then by connection. franz-go joins on a connection of its own. */
   readonly members = new Map<string, Map<string, Member>>();
-  readonly #running = new Set<Promise<unknown>>();
+  /** The catalog's timeout counts for each batch. Steps that timed out in a long queue would only be sent again. */
+  readonly #steps = new BatchQueue((steps: readonly NoteStep<unknown>[]) => {
+    const running = this.options.policies.withStarts((starts) => Promise.all(steps.map((step) => starts.run(step))));
+    return running.finally(() => (this.#batchesDone += 1));
+  }, NOTE_STEPS_AT_ONCE);
+  #batchesDone = 0;
+  #lastStep: Promise<unknown> = Promise.resolve();
   readonly #missingAcls = new RecentlyUsed<{ missing: MissingAcl; untilMs: number }>(MISSING_ACLS_SHOWN, Infinity);
   #retention: { readonly ms: number | undefined; readonly staleAtMs: number } = { ms: undefined, staleAtMs: 0 };
 
@@ -118,11 +126,19 @@ export class GroupKeeper {
 
   /** Returns undefined if the catalog fails. */
   run<Result>(step: NoteStep<Result>): Promise<Result | undefined> {
-    return this.#use((starts) => starts.run(step));
+    return this.#use(() => (this.#lastStep = this.#steps.request(step) as Promise<Result>));
+  }
+
+  /** Waits for `work` while the queue of steps moves. Returns undefined if no batch ends in REPLY_HELD_MS_MAX. */
+  async unlessStalled<Result>(work: Promise<Result>): Promise<Result | undefined> {
+    const before = this.#batchesDone;
+    const done = await tryRequest(AbortSignal.timeout(REPLY_HELD_MS_MAX), async () => [await work]);
+    return done === undefined && this.#batchesDone > before ? this.unlessStalled(work) : done?.[0];
   }
 
   beginnings(groups: readonly string[]): Promise<Beginnings | undefined> {
-    return this.#use((starts) => starts.beginnings(this.options.settings.stream, groups));
+    const { policies, settings } = this.options;
+    return this.#use(() => policies.withStarts((starts) => starts.beginnings(settings.stream, groups)));
   }
 
   /** Returns the range of each partition, which is undefined unless its leader answers soon. */
@@ -159,17 +175,12 @@ export class GroupKeeper {
   /** Resolves once the catalog knows which connections have closed. */
   async close(): Promise<void> {
     this.due.close();
-    await tryRequest(AbortSignal.timeout(REPLY_HELD_MS_MAX), () => Promise.allSettled(this.#running));
+    await tryRequest(AbortSignal.timeout(REPLY_HELD_MS_MAX), () => Promise.allSettled([this.#lastStep]));
   }
 
   /** Doesn't wait for the timeout of a catalog that is known to be down. */
-  async #use<Result>(
-    work: Parameters<typeof this.options.policies.withStarts<Result>>[0],
-  ): Promise<Result | undefined> {
-    if (this.isInGrace) return undefined;
-    const running = this.options.policies.withStarts(work).catch(asRefusal);
-    this.#running.add(running);
-    const result = await running.finally(() => this.#running.delete(running));
+  async #use<Result>(work: () => Promise<Result>): Promise<Result | undefined> {
+    const result = this.isInGrace ? undefined : await work().catch(asRefusal);
     return result instanceof Refusal ? undefined : result;
   }
 }

@@ -10,13 +10,12 @@
  * Tools are told only 2 and 3. Nobody is told Winnow's own metadata, which a program might parse or commit again.
  */
 import type { AskedPartition } from '../../../server/catalog/groups/start-steps.js';
-import { NEW_PARTITIONS_MAX, REPLY_HELD_MS_MAX } from '../../../core/limits/start-limits.js';
+import { NEW_PARTITIONS_MAX } from '../../../core/limits/start-limits.js';
 import { commitOf, FLOOR_PREFIX, floorOf, nextOffsetOf, RESET_MARK } from '../../../connectors/kafka/floor.js';
 import { KAFKA_ERRORS } from '../../../connectors/kafka/protocol/error-codes.js';
 import type { ValueOf } from '../../../connectors/kafka/protocol/fields.js';
 import { OFFSET_FETCH_FULL } from '../../../connectors/kafka/protocol/group-messages.js';
 import { ifReadable } from '../../../connectors/kafka/protocol/message-reader.js';
-import { tryRequest } from '../../../connectors/remote/retries.js';
 import { keyOf } from '../fetch-messages.js';
 import type { HandledCall } from '../handled-call.js';
 import { libraryOf } from '../libraries.js';
@@ -120,8 +119,7 @@ async function answerConsumer(
     }
   }
   if (asked.length === 0) return undefined;
-  const late = AbortSignal.timeout(REPLY_HELD_MS_MAX);
-  const noted = await tryRequest(late, () => side.noteCommits(group, asked));
+  const noted = await keeper.unlessStalled(side.noteCommits(group, asked));
   const offsets = noted ?? asked.map(({ stored }) => commitOf(stored));
   // A member with a usable commit may read, because its next heartbeat makes the note. With `assign()` nothing would.
   const isUsable = ({ log }: AskedPartition, at: number): boolean => (offsets[at] ?? -1) >= (log?.start ?? 0);
