@@ -73,7 +73,6 @@ export class Partitions {
     const { order, sinceUs, untilUs, offsets } = this.#query;
     // A search from the start needs no measuring, which can take a pass over the log and fail at corrupt data.
     const isFromStart = order !== 'newest' && sinceUs === undefined && offsets === undefined;
-    // A continuation token of version 0.3.0 has ranges, but doesn't say what lies after them, so measure again.
     const unknown = this.cursors.filter(({ isHeldBack }) => isHeldBack === undefined);
     if (this.#cursors.size > 0 && unknown.length === 0) return;
     if (log.lacksIndex === true && isFromStart) return this.#add(place.partitions?.[0] ?? 0, 'open');

@@ -121,7 +121,6 @@ test.each([
     ],
     '0 matches so far in 10 records. Times are out of order in 1 partition',
   ],
-  [[end('end_of_range', { examined: 10 }, { held_back: null })], "The broker didn't tell whether an open transaction"],
 ])('a reply without a match that ends with %j says: %s', async (frames, text, nothing = undefined) => {
   const { service, run } = await started();
   await service.last.send(begin(0, 10), ...frames);

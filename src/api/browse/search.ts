@@ -146,10 +146,7 @@ const UNREAD_MEMBER = {
 
 const HELD_BACK_MEMBER = {
   held_back: Type.Optional(
-    Type.Union([Type.Array(PartitionId), Type.Null()], {
-      description:
-        "Where an open transaction hides the newest records. Only 0.3.0 sends null, if the broker didn't tell.",
-    }),
+    Type.Array(PartitionId, { description: 'Where an open transaction hides the newest records.' }),
   ),
 };
 

@@ -73,8 +73,8 @@ export class SearchReader {
   error: Error | undefined;
   /** True if the whole range was read, and nothing in it was deleted first. */
   isComplete = false;
-  /** The partitions in which an open transaction hides newer records. Null if the broker didn't tell. */
-  heldBack: readonly number[] | null = [];
+  /** The partitions in which an open transaction hides newer records. */
+  heldBack: readonly number[] = [];
   /** The partitions whose times are out of order, and that may have more records of the time range. */
   unsure: readonly number[] = [];
   matches = 0;
@@ -158,10 +158,7 @@ export class SearchReader {
       this.tornBytes = totals.torn_bytes ?? 0;
       this.leftOut = totals.left_out;
       this.progress = progress;
-      this.heldBack =
-        progress.held_back === undefined
-          ? (progress.topics ?? []).flatMap((one) => one.held_back ?? [])
-          : progress.held_back;
+      this.heldBack = progress.held_back ?? (progress.topics ?? []).flatMap((one) => one.held_back ?? []);
       for (const found of early.splice(0)) take(found);
       this.reported = this.matches;
       this.#listener.onProgress?.(progress);

@@ -52,7 +52,7 @@ export function statusOf(run: SearchRun, nowMs: number): StatusText {
     `${isOn ? 'Live' : 'Live is stopped'}: ${found}`,
     lag > 0 && `It is ${countText(lag)} s behind. A narrower filter helps it to keep up.`,
     dropped > 0 && `Dropped ${counted(dropped, 'older match', 'older matches')} from view.`,
-    !!live.heldBack?.length && !past.heldBack?.length && heldBackText(live.heldBack.length),
+    live.heldBack.length > 0 && past.heldBack.length === 0 && heldBackText(live.heldBack.length),
     dropped === 0 && past.phase !== 'new' && `Before that: ${text}`,
   ];
   return { text: parts.filter(Boolean).join(' '), tone: !isOn || lag > 0 ? 'warn' : dropped > 0 ? 'plain' : tone };
@@ -80,11 +80,7 @@ export function statusOfReading(reading: SearchReader, whyFull?: string, overlap
 /** Says why there may be matches that the search can't give. */
 function listIncompletenessWarnings({ heldBack, unsure }: SearchReader): string[] {
   const disorder = `Times are out of order in ${counted(unsure.length, 'partition')}, so more records of the time range may follow its end. To be sure, leave "To" empty.`;
-  return [
-    ...(heldBack === null ? ["The broker didn't tell whether an open transaction hides newer ones."] : []),
-    ...(heldBack?.length ? [heldBackText(heldBack.length)] : []),
-    ...(unsure.length > 0 ? [disorder] : []),
-  ];
+  return [...(heldBack.length > 0 ? [heldBackText(heldBack.length)] : []), ...(unsure.length > 0 ? [disorder] : [])];
 }
 
 function statusOfRecords(reading: SearchReader, whyFull: string | undefined, overlap: number): StatusText {

@@ -42,10 +42,8 @@ export class SchemaEncryption implements Encryption<Schema> {
 
   fieldsOf(writer: Schema | null, reader: Schema | undefined): EncryptedFields {
     const { rules, known } = this;
-    if (!known.has(writer ?? rules)) known.set(writer ?? rules, new WeakMap());
-    const byReader = known.get(writer ?? rules)!;
-    if (!byReader.has(reader ?? rules)) byReader.set(reader ?? rules, this.find(writer, reader));
-    return byReader.get(reader ?? rules)!;
+    const byReader = known.getOrInsertComputed(writer ?? rules, () => new WeakMap());
+    return byReader.getOrInsertComputed(reader ?? rules, () => this.find(writer, reader));
   }
 
   private find(writer: Schema | null, reader: Schema | undefined): EncryptedFields {
@@ -58,10 +56,7 @@ export class SchemaEncryption implements Encryption<Schema> {
 
 function fieldsIn<Type>(tree: SchemaTree<Type>, rules: EncryptionRules): EncryptedFields {
   const answers = new WeakMap<ValueRead, string | undefined>();
-  return (read) => {
-    if (!answers.has(read)) answers.set(read, firstEncrypted(tree, rules, read));
-    return answers.get(read);
-  };
+  return (read) => answers.getOrInsertComputed(read, () => firstEncrypted(tree, rules, read));
 }
 
 /** A type that the search has reached after `depth` steps of the path, inside the field `name`. */

@@ -22,10 +22,8 @@ export function sharedDecoders(schemas: SchemaFinder<WriterSchema>): (filter: Lo
   const byCodec = new Map<PlainCodec, PayloadDecoder>();
   const byReader = new Map<number | undefined, SchemaFinder<SchemaDecoder>>();
   const ofKeys = decoderFinder(schemas, undefined);
-  const ofCodec = (codec: PlainCodec): PayloadDecoder => {
-    if (!byCodec.has(codec)) byCodec.set(codec, decodingOnce(plainDecoder(codec)));
-    return byCodec.get(codec)!;
-  };
+  const ofCodec = (codec: PlainCodec): PayloadDecoder =>
+    byCodec.getOrInsertComputed(codec, () => decodingOnce(plainDecoder(codec)));
   return ({ codec, readerSchema, findsSchemas }) => {
     // A filter that reads only headers never calls its decoder, so any will do.
     const name = codec === 'headers_only' || takesSchemas(codec) ? 'json' : codec;
