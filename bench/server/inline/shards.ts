@@ -11,21 +11,21 @@ import type { Greed } from './greedy-shard.js';
 import { bodyOf, checkPages, type InlineLoad, LARGE, MEDIUM, typeOf } from './loads.js';
 import type { Server } from './measure.js';
 
-interface Side {
+export interface Side {
   readonly build: string;
   readonly address: string;
   readonly apiKey: string | undefined;
   readonly greedy?: InlineLoad & { readonly body: Uint8Array };
 }
 
-interface Turn {
+export interface Turn {
   /** Of the quiet shard's scans that were served. */
   readonly latenciesMs: readonly number[];
   readonly refused: number;
   readonly greedyScansPerSecond: number;
 }
 
-const QUIET: InlineLoad = { name: 'MessagePack 256 kB', ...MEDIUM };
+export const QUIET: InlineLoad = { name: 'MessagePack 256 kB', ...MEDIUM };
 /** Between a reply and the quiet shard's next scan. */
 const QUIET_PAUSE_MS = 10;
 
@@ -66,7 +66,8 @@ export async function compareShards(
   }
 }
 
-async function takeTurn({ address, apiKey, greedy }: Side, body: Uint8Array, turnMs: number): Promise<Turn> {
+/** Times the quiet shard's scans, and throws if one of them has wrong matches. */
+export async function takeTurn({ address, apiKey, greedy }: Side, body: Uint8Array, turnMs: number): Promise<Turn> {
   const client = new ScanClient(address, { shard: 'quiet', apiKey });
   const scan = (): Promise<Buffer | undefined> => unlessRefused(client.post(body, typeOf(QUIET)));
   // A broker's connection is open already.
