@@ -111,7 +111,7 @@ groups:
           summary: Records for {{ or $labels.view $labels.group }} are left out ({{ $labels.reason }})
           description: The filter didn't say no to them, and the log has advice. A record that you skip counts too. This ends 15 minutes after the last one.
 
-      # These three are for callers of POST /v1/scan that bring their own filter, such as brokers.
+      # These four are for callers of POST /v1/scan that bring their own filter, such as brokers.
       - alert: WinnowScansStuck
         expr: sum without (instance, pod) (increase(winnow_scan_pages_stuck_total[15m])) > 0
         labels: { severity: warning }
@@ -145,7 +145,19 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: Most scans of the shard {{ $labels.shard }} are invalid, or some of its filters keep being refused
-          description: Their readers get no records. The log's lines of this shard with a status of 400 name the "field". A sparse scan logs "refused_filters", and tells its caller in "refused". With over 64 regex patterns, the caller should keep the refused filters in a list of their own, so that each is refused only once.
+          description: Their readers get no records. The log's lines of this shard with a status of 400 name the "field". A sparse scan logs "refused_filters", and tells its caller in "refused".
+
+      # A caller that sends one scan at a time is never refused and never queues, and keeps only one worker busy. So no
+      # other alert sees it fall behind. One late scan may be followed by many short ones that finish its records.
+      - alert: WinnowScansLate
+        expr: |
+          sum without (instance, pod) (rate(winnow_shard_scans_late_total[5m]))
+          / sum without (instance, pod, result) (rate(winnow_shard_scans_total[5m])) > 0.01
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of the scans of the shard {{ $labels.shard }} end at their deadline"
+          description: Their caller is probably falling behind. Follow WinnowLacksCpu, WinnowMainThreadFull or WinnowPoolFull if one fires. Otherwise more workers won't help, because a scan uses only one. The caller should divide its filters or partitions among several scans, and send those at once.
 
       # Lag counts rejected records too, so it grows for a healthy group whose matches are rare.
       - alert: WinnowLagGrows

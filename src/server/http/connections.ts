@@ -148,7 +148,7 @@ export class Connections {
     if (refused === undefined) return;
     const ms = nowMs - (this.idleSinceMs.get(socket) ?? nowMs);
     const { problem, requestId } = refused;
-    this.metrics.recordRequest('other', problem.code, ms);
+    this.metrics.recordRequest('other', problem.code);
     const fields = { request_id: requestId, route: 'other', status: statusOf(problem), outcome: problem.code, ms };
     this.log.info(fields, 'request');
   }

@@ -28,6 +28,8 @@ interface LoggedScan {
 
 export class ScanSummary implements ScanObserver {
   readonly logged: LoggedScan;
+  /** Set once the scan is planned. */
+  deadlineAtMs = Infinity;
   readonly #metrics: Metrics;
   readonly #shard: string;
   /** By filter index: true if the filter is a group's. Groups have their own alerts, so these metrics skip them. */
@@ -39,6 +41,19 @@ export class ScanSummary implements ScanObserver {
     this.#metrics = metrics;
     this.#shard = shard;
     this.#isOfGroup = filters.map(({ group }) => group !== undefined);
+  }
+
+  /**
+   * True if a reply that ends now has used up the scan's deadline. The time decides, because such a scan can end in
+   * many ways: with the stop `deadline`, with a retryable status, or with a caller that has given up.
+   */
+  isLateAt(nowMs: number): boolean {
+    return nowMs >= this.deadlineAtMs;
+  }
+
+  /** Counts the scan as late, unless only groups read it. */
+  countLate(): void {
+    if (this.#isOfGroup.includes(false)) this.#metrics.recordLateScan(this.#shard);
   }
 
   beforeSliceSent({ sparse }: SliceOutput): void {

@@ -153,7 +153,11 @@ export class RequestTrace implements OpenRequest {
       const outcome = isWhole ? this.outcome : (this.socketProblem?.code ?? 'client_gone');
       const status = this.socketProblem === undefined ? reply.statusCode : statusOf(this.socketProblem);
       const ms = clock.nowMs() - this.arrivedAtMs;
-      metrics.recordRequest(route, outcome, ms);
+      const isLate = this.scan?.isLateAt(this.arrivedAtMs + ms) === true;
+      metrics.recordRequest(route, outcome);
+      // Most refusals take no time, so under overload they would hide how slow the other requests are.
+      if (isLate || status < 400 || status >= 500) metrics.recordLatency(route, ms);
+      if (isLate) this.scan!.countLate();
       if (outcome === 'capacity_exhausted') metrics.recordShardRefusal(this.shard);
       const bytes = takeNewBytes(socket);
       // Skip 401s: the number of shard labels is limited, and unauthenticated callers must not use them up.

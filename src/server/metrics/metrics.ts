@@ -191,9 +191,18 @@ export class Metrics {
     this.shards.countScan(shard, result, requestBytes, replyBytes);
   }
 
+  /** Counts one `POST /v1/scan` that ended at or after its deadline. */
+  recordLateScan(shard: string): void {
+    this.shards.countLateScan(shard);
+  }
+
   /** Counts one finished request. `outcome` is `ok`, an error code or `client_gone`. */
-  recordRequest(route: string, outcome: string, ms: number): void {
+  recordRequest(route: string, outcome: string): void {
     this.add('requests_total', { route, outcome }, 1);
+  }
+
+  /** Notes how long a request took that wasn't refused. */
+  recordLatency(route: string, ms: number): void {
     this.observe('request_seconds', { route }, ms);
   }
 

@@ -4,8 +4,8 @@
  * Invariants:
  * - Shard names come from callers, but at most SHARD_LABELS_MAX have series. The others share `other`.
  * - A shard keeps its series while it has scans. The shard that has been idle longest is evicted for a new one.
- * - A shard also keeps its series for REFUSALS_KEPT_MS after a refusal, an invalid scan or a record that was left out,
- *   so that a scrape sees everything that can fire an alert.
+ * - A shard also keeps its series for REFUSALS_KEPT_MS after a refusal, an invalid or late scan, or a record that was
+ *   left out, so that a scrape sees everything that can fire an alert.
  */
 import { type Clock, PROCESS_CLOCK } from '../../core/clock.js';
 import type { GaugeSeries } from './group-figures.js';
@@ -20,6 +20,7 @@ interface Figures {
   /** When a count that can fire an alert last grew. */
   troubleAtMs: number;
   scans: Record<ScanResult, number>;
+  lateScans: number;
   filtersRefused: number;
   /** Pairs of a record and a filter, by reason. */
   leftOut: Map<string, number>;
@@ -58,6 +59,10 @@ export class ShardFigures {
     figures.replyBytes += replyBytes;
   }
 
+  countLateScan(shard: string): void {
+    this.#noteTrouble(shard).lateScans += 1;
+  }
+
   countRefusedFilters(shard: string, count: number): void {
     this.#noteTrouble(shard).filtersRefused += count;
   }
@@ -76,6 +81,7 @@ export class ShardFigures {
       shard_scans_total: all.flatMap(([shard, { scans }]) =>
         SCAN_RESULTS.map((result) => [{ shard, result }, scans[result]] as const),
       ),
+      shard_scans_late_total: all.map(([shard, { lateScans }]) => [{ shard }, lateScans]),
       shard_request_bytes_total: all.map(([shard, { requestBytes }]) => [{ shard }, requestBytes]),
       shard_reply_bytes_total: all.map(([shard, { replyBytes }]) => [{ shard }, replyBytes]),
       shard_filters_refused_total: all.map(([shard, { filtersRefused }]) => [{ shard }, filtersRefused]),
@@ -115,6 +121,7 @@ function newFigures(): Figures {
     refused: 0,
     troubleAtMs: -Infinity,
     scans: { ok: 0, invalid: 0, failed: 0 },
+    lateScans: 0,
     filtersRefused: 0,
     leftOut: new Map(),
     requestBytes: 0,

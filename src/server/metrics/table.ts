@@ -72,7 +72,7 @@ export type ScanResult = (typeof SCAN_RESULTS)[number];
 /** Shards with a series of their own; the next ones share `other`. Each costs about 600 bytes a scrape. */
 export const SHARD_LABELS_MAX = 64;
 
-/** Seconds, from a refusal's 100 µs to the longest deadline. */
+/** Seconds, from a health check's 100 µs to the longest deadline. */
 const REQUEST_BUCKETS = [
   0.0001, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60,
 ];
@@ -122,9 +122,13 @@ const READER_METRICS = {
 /** All metrics except those named `*_info` and the process defaults, which the registry adds. */
 export const METRICS = {
   requests_total: counter('Requests by route and how they ended', { route: [], outcome: OUTCOME_LABELS }),
-  request_seconds: histogram('Time from the arrival of a request to the last byte of its reply', REQUEST_BUCKETS, {
-    route: [],
-  }),
+  request_seconds: histogram(
+    'Time from the arrival of a request to the last byte of its reply. A status of 4xx counts only for a late scan',
+    REQUEST_BUCKETS,
+    {
+      route: [],
+    },
+  ),
   admission_refused_total: counter('Requests refused before they started, because of load or a shutdown', {
     reason: ['shard_full', 'queue_full', 'queue_deadline', 'draining', 'event_loop', 'memory', 'caller_full'],
   }),
@@ -140,6 +144,10 @@ export const METRICS = {
     shard: ['other'],
     result: SCAN_RESULTS,
   }),
+  shard_scans_late_total: counter(
+    "A shard's scans without a group that ended at or after their deadline, with any status",
+    { shard: ['other'] },
+  ),
   shard_request_bytes_total: counter("Bytes of a shard's scan requests, with their HTTP headers", { shard: ['other'] }),
   shard_reply_bytes_total: counter("Bytes of the replies to a shard's scans, with their HTTP headers", {
     shard: ['other'],

@@ -185,6 +185,27 @@ tests:
           - { labels: '{alertname="WinnowScansRefused", shard="invalid"}', value: 1 }
           - { labels: '{alertname="WinnowScansRefused", shard="sparse"}', value: 1 }
 
+  - name: a shard whose scans keep ending at their deadline fires, whatever their status, and a rare or brief delay doesn't
+    interval: 1m
+    input_series:
+      - { series: 'up{job="winnow", instance="a"}', values: 1x30 }
+      - { series: 'winnow_shard_scans_total{instance="a", shard="stopped", result="ok"}', values: 0+60x30 }
+      - { series: 'winnow_shard_scans_late_total{instance="a", shard="stopped"}', values: 0+3x30 }
+      - { series: 'winnow_shard_scans_total{instance="b", shard="retried", result="failed"}', values: 0+6x30 }
+      - { series: 'winnow_shard_scans_late_total{instance="b", shard="retried"}', values: 0+6x30 }
+      - { series: 'winnow_shard_scans_total{instance="a", shard="rare", result="ok"}', values: 0+6000x30 }
+      - { series: 'winnow_shard_scans_late_total{instance="a", shard="rare"}', values: 0+1x30 }
+      - { series: 'winnow_shard_scans_total{instance="a", shard="brief", result="ok"}', values: 0+6x30 }
+      - { series: 'winnow_shard_scans_late_total{instance="a", shard="brief"}', values: 0x10 6+6x7 48x12 }
+      - { series: 'winnow_shard_scans_total{instance="a", shard="idle", result="ok"}', values: 9x30 }
+      - { series: 'winnow_shard_scans_late_total{instance="a", shard="idle"}', values: 9x30 }
+    promql_expr_test:
+      - expr: *shards
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="WinnowScansLate", shard="stopped"}', value: 1 }
+          - { labels: '{alertname="WinnowScansLate", shard="retried"}', value: 1 }
+
   - name: health checks that fail during restarts fire nothing, but those of a replica that stays unready do
     interval: 1m
     input_series:

@@ -51,6 +51,16 @@ it('the seventeenth concurrent scan of a shard gets 429 with Retry-After while a
   expect(await stat(service, 'winnow_admission_refused_total', { reason: 'shard_full' })).toBe(1);
 });
 
+it('the latency of scans leaves out those that are refused', async () => {
+  const service = await start();
+  await holdSlots(service, 'busy', 16);
+  expect((await ask(service, { headers: { 'winnow-shard': 'busy' }, body: scanBody() })).status).toBe(429);
+  expect((await ask(service, { body: '{}' })).status).toBe(400);
+  expect((await ask(service, { body: scanBody() })).status).toBe(200);
+  await eventually(async () => (await stat(service, 'winnow_requests_total', { route: 'scan' })) === 3);
+  expect(await stat(service, 'winnow_request_seconds', { route: 'scan' })).toBe(1);
+});
+
 it('a fifth shard is served while four others hold the default total', async () => {
   const service = await start();
   for (const shard of ['a', 'b', 'c', 'd']) await holdSlots(service, shard, 16);

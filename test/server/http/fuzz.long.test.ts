@@ -207,12 +207,13 @@ it('the metrics account for all of it: what replies said is what was counted, an
   expect([outcome('unevaluated'), outcome('dropped')]).toEqual([seen.unevaluated_count, seen.dropped]);
   expect(total('bytes_examined_total')).toBe(seen.examined_bytes);
   expect(total('bytes_returned_total') + total('bytes_avoided_total')).toBe(seen.examined_bytes);
-  // Every request once in the counts, once in the times, and once in the log under an id of its own. The statistics
-  // themselves are asked for meanwhile, so they are left out.
+  // Every request once in the counts, once in the log under an id of its own, and once in the times unless it was
+  // refused. The statistics themselves are asked for meanwhile, so they are left out.
   const isOther = (labels: Record<string, string>): boolean => labels['route'] !== 'stats';
   const lines = service.lines.filter((line) => line.message === 'request' && line['route'] !== 'stats');
   expect(total('requests_total', isOther)).toBe(lines.length);
-  expect(total('request_seconds', isOther)).toBe(lines.length);
+  const refused = lines.filter((line) => String(line['status']).startsWith('4'));
+  expect(total('request_seconds', isOther)).toBe(lines.length - refused.length);
   expect(new Set(lines.map((line) => line['request_id'])).size).toBe(lines.length);
   expect(lines.length).toBeGreaterThan(REQUESTS * 0.9);
 });

@@ -91,6 +91,22 @@ it('logs the field of a refusal, and counts the scan as invalid for its shard', 
   expect(await stat(service, 'winnow_shard_scans_total', { shard: 'node-2', result: 'ok' })).toBe(0);
 });
 
+it.each([
+  ['a page', {}],
+  ['a stream', { pages: 0 }],
+  ['a sparse reply', { pages: 0, sparse: true }],
+])('counts %s that runs into its deadline as one late scan, and times it', async (name, more) => {
+  const shard = name.replaceAll(' ', '-');
+  const countTimed = () => stat(service, 'winnow_request_seconds', { route: 'scan' });
+  await lineOf(scanBody(more), { 'winnow-shard': shard });
+  const timed = await countTimed();
+  // No machine receives and scans this many records within a millisecond.
+  const segments = [{ format: 'ndjson', bytes: btoa('{"b":1}\n'.repeat(100_000)) }];
+  await lineOf(scanBody({ ...more, segments, deadline_ms: 1 }), { 'winnow-shard': shard });
+  expect(await stat(service, 'winnow_shard_scans_late_total', { shard })).toBe(1);
+  expect(await countTimed()).toBe(timed + 1);
+});
+
 it('counts the bytes of each request and reply once', async () => {
   const labels = { shard: 'node-3' };
   const body = scanBody({ pages: 0 }) + ' '.repeat(10_000);

@@ -35,6 +35,7 @@ const CONTRACT_NAMES = [
   'shard_refused_total',
   'shard_worker_seconds_total',
   'shard_scans_total',
+  'shard_scans_late_total',
   'shard_request_bytes_total',
   'shard_reply_bytes_total',
   'shard_filters_refused_total',
@@ -232,7 +233,7 @@ describe('conservation', () => {
 describe('labels', () => {
   it('a route outside the table is counted as other, a stop outside it is a programming error', async () => {
     const sink = metrics();
-    sink.recordRequest('favicon', 'not_found', 1);
+    sink.recordRequest('favicon', 'not_found');
     expect(sum((await sink.snapshot())['winnow_requests_total'])).toBe(1);
     expect(() => sink.recordPage('sometimes')).toThrow(/not a value of stop/);
   });
@@ -287,7 +288,8 @@ describe('the two endpoints', () => {
     const sink = metrics();
     sink.recordSlice(slice(), ['laser']);
     sink.recordPage('filled');
-    sink.recordRequest('scan', 'ok', 12);
+    sink.recordRequest('scan', 'ok');
+    sink.recordLatency('scan', 12);
     sink.recordRefusal('shard_full');
     sink.recordAdmissionWait(3);
     sink.recordWorkerRestart('killed');

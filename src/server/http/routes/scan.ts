@@ -209,7 +209,8 @@ async function prepareScan(
   // A scan that waits for new records gives its slot back, and gets another slot afterwards.
   if (wait !== undefined) cleanup.slot = await runner().waits.wait(run, wait, trace.disconnected);
   const prepared = await runner().prepare({ ...run, slot: cleanup.slot }, trace.disconnected);
-  const { spec } = prepared.planned;
+  const { spec, deadlineAtMs } = prepared.planned;
+  summary.deadlineAtMs = deadlineAtMs;
   // The audit comes first. If the audit throws, the page is neither sent nor counted by the other observers.
   const observers = [audit.createObserver(spec), groupMonitor?.createObserver(query, spec, trace.rights), summary];
   return { form, prepared, observers: observers.filter((observer) => observer !== undefined) };
