@@ -3,11 +3,13 @@
  * kernel's instance, the stores, and the runner with its read buffer and caches.
  */
 import { PROCESS_CLOCK } from '../src/core/clock.js';
+import { resetExtraTime, withExtraTime } from '../src/core/extra-time.js';
 import { Kernel } from '../src/core/kernel.js';
 import { resetLargeRecord } from '../src/core/large-record.js';
 import { PageMemory } from '../src/core/page-memory.js';
 import { rustRegexEngine } from '../src/engine/filter/text/rust-regex.js';
 import { runChunksTask } from '../src/engine/scan/chunk-slices.js';
+import { compileFirst } from '../src/engine/scan/compile-first.js';
 import { compareDefinitions } from '../src/views/tasks/compare/compare-definitions.js';
 import { diffSlice } from '../src/engine/scan/preview/diff.js';
 import { describeRecords } from '../src/engine/scan/describe/describe-records.js';
@@ -30,6 +32,9 @@ import { runBodyTask } from '../src/engine/body/body.js';
 
 const PROXY_TASK_KINDS: readonly WorkerTask['kind'][] = ['fetch', 'views', 'compare', 'drift', 'filter_fields'];
 
+/** Parsing a request body gets a second for each MiB. The slowest kind, all tiny values, takes a quarter of that. */
+const BODY_BYTES_PER_MS = 1024;
+
 /**
  * Returns the function that runs one task. It logs an unexpected exception and answers with the error code `backend`.
  * It throws only if memory runs out.
@@ -37,7 +42,7 @@ const PROXY_TASK_KINDS: readonly WorkerTask['kind'][] = ['fetch', 'views', 'comp
 export function newTaskRunner(
   setup: WorkerSetup,
   columns?: SliceDeps['columns'],
-): (task: WorkerTask, largeRecord?: Int32Array) => WorkerReply<unknown> {
+): (task: WorkerTask, largeRecord?: Int32Array, extraTime?: Int32Array) => WorkerReply<unknown> {
   const stores = new Stores(setup.stores);
   const turns = setup.turns === undefined ? undefined : new Int32Array(setup.turns);
 
@@ -62,15 +67,18 @@ export function newTaskRunner(
     onFault: reportFault,
   });
 
-  return (task, largeRecord) => {
+  return (task, largeRecord, extraTime) => {
     resetLargeRecord(largeRecord);
+    resetExtraTime(extraTime);
     try {
-      const { schemaCache } = runner.compiler;
+      const { schemaCache, compilations } = runner.compiler;
       const isOfListener = PROXY_TASK_KINDS.includes(task.kind);
       schemaCache.use(setup.registries?.get(isOfListener ? setup.listenersRegistry : task.registry));
       schemaCache.learn(task.answers);
       const emptiedBefore = stringsEmptied();
-      let reply = replyTo(task, runner, stores);
+      const { pauses } = compilations;
+      let reply = compileFirst(runner, task) ?? replyTo(task, runner, stores);
+      if ('ok' in reply && compilations.pauses > pauses) reply = { ...reply, paused: true };
       const emptied = stringsEmptied() - emptiedBefore;
       if ('ok' in reply && emptied > 0) reply = { ...reply, emptied };
       const wanted = schemaCache.takeWanted();
@@ -94,7 +102,7 @@ function replyTo(task: WorkerTask, runner: SliceRunner, stores: Stores): WorkerR
     case 'block':
       return { ok: runner.build(task) };
     case 'body':
-      return { ok: runBodyTask(task) };
+      return { ok: withExtraTime(() => runBodyTask(task), Math.ceil(task.bytes.length / BODY_BYTES_PER_MS)) };
     case 'validate':
       return { ok: validateFilter(runner.compiler, task) };
     case 'define':
@@ -102,7 +110,7 @@ function replyTo(task: WorkerTask, runner: SliceRunner, stores: Stores): WorkerR
     case 'compare': {
       const { schemas = [] } = runner.deps;
       const hasSchemas = schemas.length > 0 || runner.compiler.schemaCache.options.hasRegistry;
-      return { ok: compareDefinitions(task, { regex: runner.compiler.regex, hasSchemas }) };
+      return { ok: withExtraTime(() => compareDefinitions(task, { regex: runner.compiler.regex, hasSchemas })) };
     }
     case 'test':
       return { ok: testFilter(runner.compiler, task) };

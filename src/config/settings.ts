@@ -195,9 +195,7 @@ export const SETTINGS = {
     kill_after: duration('2s', {
       min: '10ms',
       max: '60s',
-      doc:
-        'CPU time that one slice may use before its worker is killed. To compile its filters, a scan of many filters ' +
-        'gets 2 ms more per filter, and 40 ms more per KiB of CEL.',
+      doc: "CPU time that one slice may use before its worker is killed. Time for compiling doesn't count.",
     }),
   },
   limits: {

@@ -4,6 +4,7 @@
  */
 import { getHeapStatistics } from 'node:v8';
 import { threadId, workerData } from 'node:worker_threads';
+import { resetExtraTime, withExtraTime } from '../../src/core/extra-time.js';
 import type { ScanState } from '../../src/engine/scan/task.js';
 import type { WorkerSetup } from '../../src/engine/scan/worker-setup.js';
 
@@ -16,7 +17,8 @@ interface Order {
   readonly state?: Pick<ScanState, 'pages'> | null;
 }
 
-export default async function obey(order: Order): Promise<unknown> {
+export default async function obey(order: Order, _largeRecord?: Int32Array, extraTime?: Int32Array): Promise<unknown> {
+  resetExtraTime(extraTime);
   if (order.kind === 'slice') return { ok: { bytes: order.state?.pages.map(({ bytes }) => bytes.byteLength) } };
   switch (order.record) {
     case 'throw':
@@ -32,6 +34,12 @@ export default async function obey(order: Order): Promise<unknown> {
       break;
     case 'hang':
       for (;;);
+    case 'hang in a step':
+      return withExtraTime(() => {
+        for (;;);
+      }, 150);
+    case 'pause':
+      return { problem: { code: 'unavailable', detail: String(threadId) }, paused: { state: null, sliceMs: 0 } };
     case 'block':
       Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1000);
       return { ok: { threadId } };

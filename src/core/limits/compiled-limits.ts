@@ -18,6 +18,18 @@ export const PROGRAMS_BYTES_MAX = 320 * MIB;
 /** The part of PROGRAMS_BYTES_MAX for scans' programs that may never be used again: new ones and superseded ones. */
 export const NEW_PROGRAMS_BYTES_MAX = 96 * MIB;
 
+/** Lists of filters that are partly compiled, apart from the largest. They are the new programs of the next moment. */
+export const COMPILATIONS_BYTES_MAX = NEW_PROGRAMS_BYTES_MAX;
+
+/** If memory is short, a partly compiled list that has had no slice for this long goes first. Retries come sooner. */
+export const COMPILATION_ABANDONED_MS = 10_000;
+
+/**
+ * The time that one step of compiling may take on top of `slice.kill_after`. The longest steps are a schema of 1 MiB,
+ * with up to 0.9 s, and an expression of 16 KiB, with up to 0.3 s.
+ */
+export const COMPILE_STEP_MS_MAX = 4000;
+
 /** How many evicted programs a worker recognises when they come back. It keeps only their keys. */
 export const EVICTED_KEYS_MAX = 256;
 

@@ -122,8 +122,5 @@ export const CEL_LIMITS = {
 /** The most strings in the list that `search` is given. This many UUIDs fill `FILTER_TEXT_BYTES_MAX`. */
 export const SEARCH_TEXTS_MAX = 25_000;
 
-/** The time that a scan gets for parsing each KiB of its expressions, in ms: twice what the slowest text needs. */
-export const CEL_COMPILE_MS_PER_KIB = 40;
-
 /** A buffer that expressions work in is freed once it is larger. Smaller ones are reused, so records allocate nothing. */
 export const TERM_MEMORY_BYTES_KEPT = 4 * 1024 * 1024;

@@ -227,17 +227,8 @@ export const SCHEMA_BYTES_MAX = 1 * MIB;
 /** Nesting of a writer schema (docs/contract/codecs.md §2): as deep as payloads nest by default. */
 export const SCHEMA_DEPTH_MAX = 64;
 
-/**
- * The total size of the writer schemas in one request. Every worker that runs the scan compiles them, and other scans
- * wait meanwhile, for at most `SCHEMA_COMPILE_MS_PER_MIB` per MiB.
- */
+/** The total size of the writer schemas in one request. Every worker that runs the scan compiles them. */
 export const SCHEMAS_BYTES_MAX = 4 * MIB;
-
-/**
- * The extra time that a task gets per MiB of schemas before it is killed, in ms. A MiB of Avro compiles in about 100
- * ms, a MiB of small Protobuf messages in up to 900.
- */
-export const SCHEMA_COMPILE_MS_PER_MIB = 2_000;
 
 /**
  * Writer schemas in the registry, and their bytes: each worker holds them all as text. They are compiled once when the
@@ -322,16 +313,7 @@ export const PAGE_BYTES_FIRST = 2 * KIB;
 /** The largest page buffer that a worker keeps for reuse: 1,000 records of a kilobyte. */
 export const REUSED_PAGE_BYTES_MAX = 1 * MIB;
 
-/**
- * The extra time that a slice gets for each filter after the first before it is killed, in ms. A worker compiles a
- * scan's filters on first sight, at about 0.25 ms each. 4,096 filters get 8 s more.
- */
-export const FILTER_COMPILE_MS_MAX = 2;
-
-/**
- * Text of all filters of one scan together, in bytes of UTF-8: as much as the largest JSON body could hold. Reading
- * that takes under a second (see `FILTER_TEXT_BYTES_MAX`), half of what a worker may take before it is killed.
- */
+/** Text of all filters of one scan together, in bytes of UTF-8: as much as the largest JSON body could hold. */
 export const FILTER_TEXTS_BYTES_MAX = 8 * MIB;
 
 /**

@@ -5,6 +5,7 @@
  * The table is keyed by the names in `core/codecs.ts`, so a new name there doesn't compile until it has a row here.
  * Scans, previews and the local guard all reach the codecs through the functions below.
  */
+import { withExtraTime } from '../../core/extra-time.js';
 import type { PlainCodec, SchemaCodec } from '../../core/codecs.js';
 import { refuse } from '../../core/error-codes.js';
 import type { Kernel } from '../../core/kernel.js';
@@ -111,7 +112,7 @@ const COMPILERS: Compilers<WriterSchema> = { ...TABLE.avro.compilers, ...TABLE.p
  */
 export function compileSchema<Kind extends SchemaSource['kind']>(source: SourceOf<Kind>): WriterSchema {
   const kind: Kind = source.kind;
-  return COMPILERS[kind](source);
+  return withExtraTime(() => COMPILERS[kind](source));
 }
 
 /** Returns the types that the schema allows at `path`. */

@@ -26,7 +26,7 @@ const BYTES_BETWEEN_CHECKS = 256 * 1024;
  * While no other task waits for the worker, a slice may last this many times its time bound. Returning to the main
  * thread costs up to a millisecond, and a task that arrives still gets the worker at the next check.
  */
-const SLICES_IN_A_ROW = 4;
+export const SLICES_IN_A_ROW = 4;
 
 /** The pass may continue. */
 export const CHECK_GO_ON = 0;

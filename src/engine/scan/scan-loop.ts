@@ -37,6 +37,18 @@ export interface PassDeps extends RecordLoopDeps {
   readonly columns: SliceColumns | undefined;
 }
 
+const SPARSE_SCAN_CANCELLED: Problem = {
+  code: 'unavailable',
+  detail: 'The scan was cancelled because the service is shutting down. Send it again.',
+  retry_after_s: 1,
+};
+
+const SPARSE_SCAN_LATE: Problem = {
+  code: 'unavailable',
+  detail: 'The scan reached its deadline before its first record. Send it again.',
+  retry_after_s: 1,
+};
+
 /** The `CursorMark.ordinal` for resuming inside a batch whose first records were read already. */
 const INSIDE_A_BATCH = 1;
 
@@ -182,10 +194,20 @@ export class ScanPass {
     return true;
   }
 
-  /** Stops all filters if the scan was cancelled or is past its deadline. The end of a slice stops no filter. */
+  /**
+   * Stops all filters if the scan was cancelled or is past its deadline. The end of a slice stops no filter. A sparse
+   * scan fails instead where its caller should repeat it as a whole, which saves a page for each of its many filters.
+   */
   private stopFiltersOn(check: CheckResult): void {
-    if (check === CHECK_CANCELLED) this.deps.activeFilters.stopAll({ stop: 'cancelled' });
-    else if (check === CHECK_DEADLINE) this.deps.activeFilters.stopAll({ stop: 'deadline' });
+    const { activeFilters, context } = this.deps;
+    const isSparse = context.sparse !== undefined;
+    if (check === CHECK_CANCELLED) {
+      if (isSparse) throw new Refusal(SPARSE_SCAN_CANCELLED);
+      activeFilters.stopAll({ stop: 'cancelled' });
+    } else if (check === CHECK_DEADLINE) {
+      if (isSparse && !activeFilters.someHasExamined) throw new Refusal(SPARSE_SCAN_LATE);
+      activeFilters.stopAll({ stop: 'deadline' });
+    }
   }
 
   /** The next slice reads the current record again if some filter has yet to judge it. */

@@ -2,9 +2,9 @@
  * Runs one slice of a scan: takes a task, and returns finished pages and the next state
  * (docs/internals/architecture.md). Workers call it, but it doesn't depend on threads.
  *
- * The first slice compiles the filters, checks the continuations and opens every segment once, so a bad request is
- * refused before the first byte of the reply. A later slice may run on another worker, so the task carries all it
- * needs.
+ * The first slice checks the continuations and opens every segment once, so a bad request is refused before the first
+ * byte of the reply. A later slice may run on another worker, so the task carries all it needs. Workers call
+ * `compile-first.ts` before each slice, because here compiling can't pause.
  *
  * Invariants:
  * - Errors are returned as plain data. Only running out of memory throws, which ends the thread.
@@ -152,7 +152,7 @@ export class SliceRunner {
   readonly sampler: HintSampler = new HintSampler(this);
   private readonly columns: WorkerColumns | undefined;
   private readonly buffers: PageBuffers;
-  private readonly warnings: ScanWarnings;
+  readonly warnings: ScanWarnings;
   /** Counts the matches of the current slice, if the scan has `countBy`. */
   private counter: Counter | undefined;
   /** The buffer of a finished scan's progress table, kept so that the next sparse scan can reuse it. */
@@ -187,9 +187,9 @@ export class SliceRunner {
     let sources: SliceSources | undefined;
     this.buffers.begin(task.pageHolder);
     try {
-      const startedAtMs = this.deps.clock.nowMs();
       const counters = noCounters();
       const scan = adapt(this.compiler.compiled(task.scanKey, task.spec, counters, task.packedFilters));
+      const startedAtMs = this.deps.clock.nowMs();
       sources = new SliceSources((index, before) =>
         scan.stages.timedSource(this.deps.openSegment(scan.spec.segments[index]!, index, task, before)),
       );
@@ -568,12 +568,12 @@ function pickCheckInterval({ recordsBetweenChecks }: SliceDeps): { recordsBetwee
 function countSlice(counters: SliceCounters, control: SliceControl, { stages }: CompiledScan, sliceMs: number): void {
   counters.recordsScanned = control.records;
   counters.bytesScanned = control.bytes;
-  counters.sliceMs = sliceMs;
+  counters.sliceMs += sliceMs;
   const { stagesMs } = counters;
   stagesMs.read = stages.readMs;
   stagesMs.decode = stages.decodeMs;
   // All remaining time counts as evaluation. The decode time is sampled, so on tiny slices it may exceed the total.
-  stagesMs.evaluate = Math.max(0, sliceMs - counters.compileMs - stagesMs.read - stagesMs.decode - stagesMs.encode);
+  stagesMs.evaluate = Math.max(0, sliceMs - stagesMs.read - stagesMs.decode - stagesMs.encode);
 }
 
 /**

@@ -72,7 +72,7 @@ export interface SliceTask {
   readonly chunk?: LogChunk | undefined;
   /** The leader epochs of the latest chunk. A slice without a chunk still needs them to write continuations. */
   readonly epochs?: LogChunk['epochs'];
-  /** `null` on the first slice, which compiles, checks continuations and finds the start before it reads. */
+  /** `null` on the first slice, which checks continuations and finds the start before it reads. */
   readonly state: ScanState | null;
   /** True if the scan can't go on. The slice then reads nothing, and closes the pages with `flushed`. */
   readonly isBrokenOff?: boolean | undefined;
@@ -388,8 +388,6 @@ export type ExplainJob<Task = ExplainTask> = Task extends unknown ? Omit<Task, '
 
 export interface Explaining<Found> {
   readonly slice: SliceTask;
-  /** The time allowed for compiling what the task brings besides the slice's spec, such as more schemas. */
-  readonly compileMs?: number;
   /** What earlier slices found, also in earlier parts of a sample; `null` on the first. */
   readonly found: Found | null;
   /** Set when several partitions are sampled: the one being read. Examples and shown records then name it. */
@@ -568,8 +566,14 @@ export type WorkerReply<T> =
       readonly emptied?: number;
       /** The buffers in `ok` to transfer instead of copying. The pool finds those of slices and bodies itself. */
       readonly transfer?: ArrayBuffer[];
+      /** True if the task ended early, in the middle of compiling the filters of one of its jobs. */
+      readonly paused?: true;
     }
-  | { readonly problem: Problem };
+  | {
+      readonly problem: Problem;
+      /** Set if the task only compiled, and must be sent again with this `state`. `problem` is for giving up. */
+      readonly paused?: { readonly state: ScanState | null; readonly sliceMs: number };
+    };
 
 /** The Int32 cell of `WorkerSetup.turns` that counts the tasks waiting for a worker. */
 export const TURNS_AWAITED = 0;

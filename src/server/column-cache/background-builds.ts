@@ -13,7 +13,6 @@ import type { WantedBlock } from '../../engine/scan/columns/exchange.js';
 import { BUILD_FETCH_MS_MAX, BUILD_IDLE_MS, BUILD_SHARE } from './limits.js';
 import { Refusal } from '../../core/error-codes.js';
 import type { Metrics } from '../metrics/metrics.js';
-import { compileMsOf } from '../run/compile-time.js';
 import { acquire } from '../run/acquire.js';
 import type { MetSchemas } from '../run/fetched-schemas.js';
 import type { ScanDeps } from '../run/slice-driver.js';
@@ -64,7 +63,7 @@ export class BackgroundBuilds {
     if (turns.used - turns.holdersOf(SHARD) + 1 >= workers) this.allBusyAtMs = clock.nowMs();
     for (const { segment, columnsKey, ...block } of wanted) {
       const task = { kind: 'block', scanKey, spec, packedFilters, segment, block, registry: scan.registry } as const;
-      const build = { task, file: namedFileOf(scan, segment)!, compileMs: compileMsOf(scan) };
+      const build = { task, file: namedFileOf(scan, segment)! };
       this.queue.noteColdRead(build, columnsKey, cache.lru.now());
     }
     this.plan();
@@ -130,20 +129,18 @@ export class BackgroundBuilds {
   }
 
   private async run(
-    { task, compileMs }: QueuedBuild,
+    build: QueuedBuild,
     releaseTurn: () => void,
     topicSchemas?: MetSchemas,
   ): Promise<WorkerReply<BlockReply>> {
     const { pool, metrics, clock, workers } = this.deps;
     const startMs = clock.nowMs();
-    const reply = await pool.run<BlockReply>(
-      { ...task, answers: topicSchemas?.answers },
-      compileMs + (topicSchemas?.compileMs ?? 0),
-    );
+    const reply = await pool.run<BlockReply>({ ...build.task, answers: topicSchemas?.answers });
     releaseTurn();
     const tookMs = clock.nowMs() - startMs;
     this.dueAtMs = startMs + tookMs / (BUILD_SHARE * workers);
     metrics.recordBackgroundBuild(tookMs);
-    return reply;
+    const release = reply.paused && (await this.turn(true));
+    return release ? this.run(build, release, topicSchemas) : reply;
   }
 }

@@ -15,7 +15,6 @@ import type { NamedFile } from './origin.js';
 export interface BuildRequest {
   readonly task: BlockTask & Pick<WorkerTask, 'registry'> & { readonly block: BlockName };
   readonly file: NamedFile;
-  readonly compileMs: number;
 }
 
 export interface QueuedBuild extends BuildRequest {

@@ -21,13 +21,22 @@ export function sharedBodyOf(task: WorkerTask): SharedArrayBuffer[] {
     .filter((memory) => memory instanceof SharedArrayBuffer);
 }
 
+/** Returns the encoded filters that a task runs first. Scans that repeat a cached list share one such buffer. */
+export function filtersOf(task: WorkerTask): SharedArrayBuffer | undefined {
+  const packed = 'slice' in task ? task.slice : task;
+  if ('scanKey' in packed) return packed.packedFilters ?? packed.spec;
+  const [job] = 'jobs' in packed ? packed.jobs : [];
+  return job?.spec;
+}
+
 /** Returns a reply's buffers: the finished pages, the progress table and the open pages, or those that the reply lists. */
 export function replyBuffers({ kind }: WorkerTask, reply: WorkerReply<unknown>): ArrayBuffer[] {
   // Check the task's kind first: a decoded body has arbitrary members, so it can look like any other reply.
   if (kind === 'body') return 'ok' in reply ? bodyBuffers(reply.ok) : [];
-  if ('ok' in reply && reply.transfer !== undefined) return reply.transfer;
-  if ('ok' in reply && isChunksReply(reply.ok)) return reply.ok.slices.flatMap((one) => (one ? sliceBuffers(one) : []));
-  return 'ok' in reply && isSliceReply(reply.ok) ? sliceBuffers(reply.ok) : [];
+  if ('problem' in reply) return reply.paused?.state ? stateBuffers(reply.paused.state) : [];
+  if (reply.transfer !== undefined) return reply.transfer;
+  if (isChunksReply(reply.ok)) return reply.ok.slices.flatMap((one) => (one ? sliceBuffers(one) : []));
+  return isSliceReply(reply.ok) ? sliceBuffers(reply.ok) : [];
 }
 
 function bodyBuffers(body: unknown): ArrayBuffer[] {

@@ -5,12 +5,13 @@
  * `slice.kill_after` is sized for payloads of 1 MiB, and work grows with the payload. So a task gets that time for each
  * MiB of its largest record, up to the payload limit. Otherwise an allowed record could get a worker killed on every
  * try. Tasks with ordinary records get no extra time, whatever the limit.
+ *
+ * Steps that can't be interrupted, such as compiling a schema, don't count (`core/extra-time.ts`).
  */
 import { startedMibOf } from '../../core/large-record.js';
 
 export interface KillTimes {
   readonly killAfterMs: number;
-  readonly compileMs: number;
   readonly payloadBytesMax: number;
 }
 
@@ -19,6 +20,8 @@ export interface TimedWorker {
   cpuMs(): number;
   /** The size of the largest record that its task has read, or 0 (`core/large-record.ts`). */
   largeRecordBytes(): number;
+  /** The extra time that its task has right now. It falls when a step ends before its limit. */
+  extraMs(): number;
   kill(): void;
 }
 
@@ -38,15 +41,15 @@ export class KillTimer {
   stalledMs: number | undefined;
   private timer: NodeJS.Timeout;
 
-  constructor({ killAfterMs, compileMs, payloadBytesMax }: KillTimes, worker: TimedWorker) {
-    this.allowedMs = killAfterMs + compileMs;
+  constructor({ killAfterMs, payloadBytesMax }: KillTimes, worker: TimedWorker) {
+    this.allowedMs = killAfterMs;
     // The sum of the timer's delays since the CPU time last grew. Unlike a clock, it leaves out the time for which the
     // process was stopped.
     let waitedMs = Math.min(FIRST_CHECK_MS, this.allowedMs);
     let [startMs, lastMs] = [Number.NaN, Number.NaN];
     const check = (): void => {
       const shares = startedMibOf(Math.min(worker.largeRecordBytes(), payloadBytesMax));
-      this.allowedMs = shares * killAfterMs + compileMs;
+      this.allowedMs = shares * killAfterMs + worker.extraMs();
       const cpuMs = worker.cpuMs();
       if (Number.isNaN(startMs)) startMs = cpuMs - Math.min(waitedMs, FIRST_CHECK_MS);
       if (cpuMs > lastMs) waitedMs = 0;
@@ -54,8 +57,9 @@ export class KillTimer {
       const leftMs = this.allowedMs - (cpuMs - startMs || 0);
       if (waitedMs >= this.allowedMs * WAITING_TIMES_MAX) this.stalledMs = waitedMs;
       if (leftMs <= 0 || this.stalledMs !== undefined) return worker.kill();
-      waitedMs += leftMs;
-      this.timer = setTimeout(check, leftMs);
+      const delayMs = Math.min(leftMs, shares * killAfterMs);
+      waitedMs += delayMs;
+      this.timer = setTimeout(check, delayMs);
     };
     this.timer = setTimeout(check, waitedMs);
   }

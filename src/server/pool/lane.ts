@@ -35,6 +35,7 @@ export class Lane {
   private cpuFile: string | undefined;
   private readonly port: MessagePort;
   private readonly largeRecord = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
+  private readonly extraTime = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
   private readonly killer = new AbortController();
   private readonly sentMemory = new SentMemory(() => this.askToCollect());
   private resolveReady: () => void = () => undefined;
@@ -49,7 +50,7 @@ export class Lane {
     });
     port1.on('message', (message: ThreadMessage) => this.receive(message));
     this.threadStopped = new Promise((resolve) => port1.once('close', () => resolve()));
-    const task: ThreadTask = { port: port2, largeRecord: this.largeRecord };
+    const task: ThreadTask = { port: port2, largeRecord: this.largeRecord, extraTime: this.extraTime };
     // Piscina's type follows the last overload of `postMessage`, which takes options. Piscina itself takes an array.
     const transferList = [port2] as never;
     this.ended = threads.run(task, { transferList, signal: this.killer.signal }).then(
@@ -79,6 +80,10 @@ export class Lane {
 
   cpuMs(): number {
     return cpuMsOf(this.cpuFile);
+  }
+
+  extraMs(): number {
+    return Atomics.load(this.extraTime, 0);
   }
 
   largeRecordBytes(): number {

@@ -7,6 +7,8 @@
  * - Whatever happens to a worker, `run` resolves with a value or a problem. It never rejects.
  * - Only ready workers get tasks, so a task's time never includes starting a thread.
  * - A replaced worker is counted once.
+ * - A list of filters that a worker has partly compiled goes to that worker again, unless a task waits for it already.
+ *   Otherwise each worker of a busy pool would compile most of the list before the first one had all of it.
  */
 import v8 from 'node:v8';
 import type { Worker } from 'node:worker_threads';
@@ -17,6 +19,7 @@ import { PAYLOAD_BYTES_MAX } from '../../core/limits/limits.js';
 import { WORKER_HEAP_MIB_MAX, WORKER_YOUNG_MIB_MAX } from '../../core/limits/service-limits.js';
 import type { WorkerReply, WorkerTask } from '../../engine/scan/task.js';
 import type { WorkerSetup } from '../../engine/scan/worker-setup.js';
+import { filtersOf } from './carried.js';
 import { KillTimer } from './kill-timer.js';
 import { Lane } from './lane.js';
 import { LOST_WORKER } from './lost-worker.js';
@@ -65,6 +68,10 @@ export class ScanPool {
   private readonly idle: Lane[] = [];
   /** Tasks waiting for a lane, in order. A task gets `null` if the thread that it waits for can't start. */
   private readonly waiting: ((lane: Lane | null) => void)[] = [];
+  /** The lane that has partly compiled these filters. */
+  private readonly compiling = new WeakMap<SharedArrayBuffer, Lane>();
+  /** For a busy lane: the one task that waits for this very lane. It gets undefined if the lane ends. */
+  private readonly waitingForLane = new Map<Lane, (lane: Lane | undefined) => void>();
   /** How much of each thread's busy time is in `busyMsTotal`, which must not fall when a thread is replaced. */
   private readonly countedMs = new WeakMap<Worker, number>();
   private busyMsTotal = 0;
@@ -164,30 +171,31 @@ export class ScanPool {
   }
 
   /**
-   * Runs one task and returns its reply, or a retryable `backend` problem if the worker was lost. `compileMs` extends
-   * the time after which the worker is killed. The buffers of the scan's state are transferred, so the caller's views
-   * of them are empty afterwards. A lost worker may write to shared memory until the promise given to `onLost`
-   * resolves.
+   * Runs one task and returns its reply, or a retryable `backend` problem if the worker was lost. The buffers of the
+   * scan's state are transferred, so the caller's views of them are empty afterwards. A lost worker may write to shared
+   * memory until the promise given to `onLost` resolves.
    */
-  async run<T>(
-    task: WorkerTask,
-    compileMs = 0,
-    onLost?: (threadStopped: Promise<void>) => void,
-  ): Promise<WorkerReply<T>> {
-    const taken = this.takeLane();
+  async run<T>(task: WorkerTask, onLost?: (threadStopped: Promise<void>) => void): Promise<WorkerReply<T>> {
+    const filters = filtersOf(task);
+    const compiling = filters && this.compiling.get(filters);
+    const taken = (compiling && (await this.takeThisLane(compiling))) ?? this.takeLane();
     // Don't await a free lane. The worker would sit idle while the main thread does other things.
     const lane = taken instanceof Promise ? await taken : taken;
     if (lane === null) return { problem: LOST_WORKER };
     this.running += 1;
     const { killAfterMs, setup } = this.options;
     const { payloadBytesMax = PAYLOAD_BYTES_MAX } = setup;
-    const timer = new KillTimer({ killAfterMs, compileMs, payloadBytesMax }, lane);
+    const timer = new KillTimer({ killAfterMs, payloadBytesMax }, lane);
     const answer = await lane.run(task);
     timer.stop();
     this.running -= 1;
     if (answer === null) onLost?.(lane.threadStopped);
     if (answer === null) return { problem: lane.isKilled ? stuckProblem(timer) : LOST_WORKER };
     this.release(lane);
+    if (filters !== undefined && 'reply' in answer) {
+      if (answer.reply.paused === undefined) this.compiling.delete(filters);
+      else if (compiling === undefined || !this.lanes.has(compiling)) this.compiling.set(filters, lane);
+    }
     if ('reply' in answer && 'ok' in answer.reply) this.stringsEmptied += answer.reply.emptied ?? 0;
     if ('reply' in answer) return answer.reply as WorkerReply<T>;
     this.options.onFault(answer.thrown);
@@ -222,10 +230,19 @@ export class ScanPool {
     return new Promise((resolve) => this.waiting.push(resolve));
   }
 
+  /** Takes `lane` once it is free. Returns undefined if it is gone, or if another task already waits for it. */
+  private async takeThisLane(lane: Lane): Promise<Lane | undefined> {
+    if (this.isClosing || !this.lanes.has(lane) || this.waitingForLane.has(lane)) return undefined;
+    const idleIndex = this.idle.indexOf(lane);
+    if (idleIndex >= 0) return this.idle.splice(idleIndex, 1)[0];
+    return new Promise((resolve) => this.waitingForLane.set(lane, resolve));
+  }
+
   /** Gives a free lane to the next waiting task, or marks it idle. */
   private release(lane: Lane): void {
     if (!this.lanes.has(lane)) return;
-    const next = this.waiting.shift();
+    const next = this.waitingForLane.get(lane) ?? this.waiting.shift();
+    this.waitingForLane.delete(lane);
     if (next === undefined) this.idle.push(lane);
     else next(lane);
   }
@@ -250,6 +267,8 @@ export class ScanPool {
 
   private onLaneEnd(lane: Lane, fault: Error): void {
     this.lanes.delete(lane);
+    this.waitingForLane.get(lane)?.(undefined);
+    this.waitingForLane.delete(lane);
     const idleIndex = this.idle.indexOf(lane);
     if (idleIndex >= 0) this.idle.splice(idleIndex, 1);
     if (lane.isReady) this.ready -= 1;

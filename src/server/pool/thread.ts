@@ -45,20 +45,26 @@ export interface ThreadTask {
   readonly port: MessagePort;
   /** The shared cell in which a task reports the size of its largest record (`core/large-record.ts`). */
   readonly largeRecord: Int32Array;
+  /** The shared cell in which a task reports its extra time (`core/extra-time.ts`). */
+  readonly extraTime: Int32Array;
 }
 
 /** Node's error code for a thread whose heap was full. */
 const OUT_OF_MEMORY_CODE = 'ERR_WORKER_OUT_OF_MEMORY';
 
-type RunTask = (task: WorkerTask, largeRecord?: Int32Array) => WorkerReply<unknown> | Promise<WorkerReply<unknown>>;
+type RunTask = (
+  task: WorkerTask,
+  largeRecord?: Int32Array,
+  extraTime?: Int32Array,
+) => WorkerReply<unknown> | Promise<WorkerReply<unknown>>;
 
 /**
  * Resolves with Piscina's task handler. If the entry point can't be loaded, it rejects and the thread doesn't start.
  */
 export default loadEntry().then(
   (entry) =>
-    ({ port, largeRecord }: ThreadTask) =>
-      serve((task) => entry(task, largeRecord), port),
+    ({ port, largeRecord, extraTime }: ThreadTask) =>
+      serve((task) => entry(task, largeRecord, extraTime), port),
 );
 
 function serve(entry: RunTask, port: MessagePort): Promise<never> {

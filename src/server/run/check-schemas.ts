@@ -5,16 +5,14 @@
 import type { RegisteredSchema } from '../../connectors/registry/schema-folder.js';
 import { Refusal } from '../../core/error-codes.js';
 import type { TaskPool } from '../pool/scan-pool.js';
-import { schemaCompileMs } from './compile-time.js';
 
 /** Throws a `Refusal` for the first schema that fails or takes too long. Each is its own task, with its own timeout. */
 export async function checkSchemas(
   pool: Pick<TaskPool, 'run'>,
-  schemas: readonly Pick<RegisteredSchema, 'id' | 'file' | 'bytes'>[],
+  schemas: readonly Pick<RegisteredSchema, 'id' | 'file'>[],
 ): Promise<void> {
-  for (const schema of schemas) {
-    const { id, file } = schema;
-    const reply = await pool.run({ kind: 'schema', id }, schemaCompileMs([schema]));
+  for (const { id, file } of schemas) {
+    const reply = await pool.run({ kind: 'schema', id });
     if (!('problem' in reply)) continue;
     const { field, detail, ...rest } = reply.problem;
     if (rest.code === 'backend' && rest.limit !== undefined) {

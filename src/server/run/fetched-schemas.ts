@@ -19,7 +19,6 @@ import { distrustsSchemas, isSameSchema } from '../../engine/scan/plan/plan-sche
 import type { FilterTextSpec, ScanSpec, SchemaSpec } from '../../engine/scan/plan/spec.js';
 import type { RegistrySchema, SchemaAnswers, SchemaName } from '../../engine/scan/task.js';
 import type { SubjectSchemas } from '../../engine/scan/plan/subject-schemas.js';
-import { answersCompileMs } from './compile-time.js';
 
 /** When a request stops waiting. */
 export interface WaitLimits {
@@ -216,11 +215,6 @@ export class MetSchemas {
   constructor(ask: Ask, own?: OwnSchemas) {
     this.ask = ask;
     this.answers = own && { answers: [], isFlooded: false, limit: { folderIds: own.folderIds, key: own.key } };
-  }
-
-  /** The time that a worker may need to compile `answers`, in ms. */
-  get compileMs(): number {
-    return answersCompileMs(this.answers);
   }
 
   /**

@@ -44,7 +44,6 @@ import { notChecked } from '../../api/not-checked.js';
 import { BodyBudget, checkInlineSize } from './body-budget.js';
 import { CallerLimits } from './caller-limits.js';
 import { runChunks, type ScannedChunk, type WantedChunk } from './chunks-run.js';
-import { type OneTask, oneTaskCompileMs } from './compile-time.js';
 import { definitionOf, type DefineContext } from './definition.js';
 import { type FetchedSchemas, metSchemas } from './fetched-schemas.js';
 import type { LogCall } from './logs/log.js';
@@ -78,6 +77,9 @@ const TESTED_RECORDS = '';
 /** The caller of a task about one filter, such as `validate` or `test`. */
 type TaskContext = Pick<RequestContext, 'shard' | 'arrivedAtMs' | 'rights'>;
 
+/** The worker tasks about one filter. */
+type FilterTask = Exclude<Extract<WorkerTask, { schemas: unknown; filter: unknown }>, { kind: 'describe' }>;
+
 type Success<T> = Extract<WorkerReply<T>, { ok: unknown }>;
 
 export class Runner {
@@ -106,7 +108,7 @@ export class Runner {
       isPatient: this.isPatient,
       waitEndsAtMs: (call) => this.waitEndsAtMs(call),
       askWorker: async <Answer>(task: ListTask | TopicTask, call: LogCall) =>
-        (await this.runOneTask<Answer>(task, call.shard, this.waitEndsAtMs(call), call.signal)).ok,
+        (await this.onTurn<Answer>(task, call.shard, this.waitEndsAtMs(call), call.signal)).ok,
       readPage: (query, asker, disconnected) => this.readPage({ query, isCounted: false }, asker, disconnected),
     });
     // Every request body that is still arriving adds a listener.
@@ -228,7 +230,7 @@ export class Runner {
     const permit =
       task.bytes.length > SHORT_PARSE_BYTES_MAX && (await this.takePermit(admission.largeBodies, ask, disconnected));
     try {
-      const parse = (): Promise<Success<unknown>> => this.runOneTask(task, shard, Infinity, disconnected);
+      const parse = (): Promise<Success<unknown>> => this.onTurn(task, shard, Infinity, disconnected);
       const { ok: body } = await (permit ? collectingHeapGrowth(parse) : parse());
       return disconnected.aborted ? refuseClientGone() : rebindToTaskBuffer(body, task);
     } finally {
@@ -248,7 +250,7 @@ export class Runner {
     const metIn = (name: string) =>
       fetched && { payloads: fetched.metIn(name), keys: fetched.metIn(`keys of ${name}`) };
     const deps = { topic, metIn, clock, timeMaxMs: bounds.timeMaxMs, disconnected, stopped: this.stopped };
-    return new RecordDescriber(form, { ...deps, run: (task) => this.runOneTask(task, shard, Infinity, disconnected) });
+    return new RecordDescriber(form, { ...deps, run: (task) => this.onTurn(task, shard, Infinity, disconnected) });
   }
 
   /**
@@ -524,7 +526,7 @@ export class Runner {
 
   /** Runs a task about one filter. If its record needs a schema that the worker lacks, fetches it and runs again. */
   async task<T>(
-    task: Exclude<Extract<OneTask, { filter: unknown }>, { kind: 'describe' }>,
+    task: FilterTask,
     registry: Registry,
     { shard, arrivedAtMs, rights }: TaskContext,
     signal: AbortSignal,
@@ -542,7 +544,7 @@ export class Runner {
       const met = metSchemas(fetched, TESTED_RECORDS, ownSchemas);
       for (;;) {
         const told = { ...task, schemas, registry: name, answers: met?.answers };
-        const { ok, wanted } = await this.runOneTask<T>(told, shard, deadlineAtMs, signal);
+        const { ok, wanted } = await this.onTurn<T>(told, shard, deadlineAtMs, signal);
         if (met === undefined || wanted === undefined) return ok;
         await met.fetch(wanted, patience);
       }
@@ -565,25 +567,12 @@ export class Runner {
     return arrivedAtMs + Math.min(DEADLINE_MS_DEFAULT, this.options.caps.deadline_ms);
   }
 
-  private runOneTask<T>(task: OneTask, shard: string, deadlineAtMs: number, signal: AbortSignal): Promise<Success<T>> {
-    return this.onTurn(task, oneTaskCompileMs(task), shard, deadlineAtMs, signal);
-  }
-
-  /**
-   * Waits for a turn and runs one task, which gets `compileMs` on top of `slice.kill_after`. Throws if the semaphore or
-   * the worker refuses.
-   */
-  async onTurn<T>(
-    task: WorkerTask,
-    compileMs: number,
-    shard: string,
-    deadlineAtMs: number,
-    signal: AbortSignal,
-  ): Promise<Success<T>> {
+  /** Waits for a turn and runs one task. Throws if the semaphore or the worker refuses. */
+  async onTurn<T>(task: WorkerTask, shard: string, deadlineAtMs: number, signal: AbortSignal): Promise<Success<T>> {
     const { admission, clock, pool } = this.options;
     const turn = await this.takePermit(admission.turns, { shard, units: 1, deadlineAtMs }, signal);
     try {
-      const reply = await pool.run<T>(task, compileMs);
+      const reply = await pool.run<T>(task);
       if ('problem' in reply) refuse(reply.problem.code, reply.problem.detail, reply.problem);
       return reply;
     } finally {

@@ -4,7 +4,7 @@
  *
  * Invariants:
  * - Nothing is sent before the first slice has answered, so its refusals can be HTTP statuses. A reply that isn't
- *   streamed is sent whole.
+ *   streamed is sent whole. A sparse scan sends nothing before its first record, so being late is a status too.
  * - Between slices the scan waits for its receiver to catch up, and for its turn on a worker. Turns go round-robin to
  *   the shards, the names under which callers send requests.
  * - After the first frame a timer sends progress frames, so waits and long slices don't silence the stream. A receiver
@@ -74,6 +74,8 @@ class ScanRun {
   /** Only in a sparse scan, whose reply sums up the filters that have nothing unusual to report. */
   private readonly sparse: SparseFrames | undefined;
   private hasExamined = false;
+  /** The slices whose frames are held back, or undefined once the reply has begun. */
+  private unsent: SliceReply[] | undefined = [];
   /** Why the scan can't go on. The next slice is its last. */
   private brokenOffBy: Problem | undefined;
   private epochs: SliceTask['epochs'];
@@ -127,7 +129,7 @@ class ScanRun {
     for (;;) {
       const answer = await this.runSlice(state);
       if (this.signals.disconnected.aborted || answer === null) return 'client_gone';
-      if ('problem' in answer) return this.fail(answer.problem, state);
+      if ('problem' in answer) return this.fail(answer.problem);
       const reply: SliceReply = answer.ok;
       if (reply.done || reply.wanted !== undefined) this.freeChunk();
       const isFirst = state === null;
@@ -136,11 +138,11 @@ class ScanRun {
       // reported as an HTTP status.
       const fetchesEarly = isFirst && !this.hasExamined;
       const early = fetchesEarly ? await this.fetchNextInput(reply, answer.wanted) : undefined;
-      if (early !== undefined) return this.fail(early, state);
+      if (early !== undefined) return this.fail(early);
       this.filters.apply(reply.state, reply.done);
       this.recordMetrics(reply);
       if (reply.times !== undefined) this.scan.onTimes?.(reply.times);
-      this.sendFrames(reply, isFirst);
+      this.sendOrHoldBack(reply);
       state = reply.state;
       this.driver.hasSentPages = reply.pages.length > 0;
       if (reply.done) return this.finish(reply);
@@ -148,7 +150,7 @@ class ScanRun {
       await this.waitForReceiver();
       this.sendProgress();
       const problem = fetchesEarly ? undefined : await this.fetchNextInput(reply, answer.wanted);
-      if (problem !== undefined) return this.fail(problem, state);
+      if (problem !== undefined) return this.fail(problem);
     }
   }
 
@@ -191,6 +193,15 @@ class ScanRun {
     this.scanned.bytesScanned += counters.bytesScanned;
   }
 
+  private sendOrHoldBack(reply: SliceReply): void {
+    const { unsent } = this;
+    if (unsent === undefined) return this.sendFrames(reply, false);
+    unsent.push(reply);
+    if (this.sparse !== undefined && !this.hasExamined && !reply.done && reply.pages.length === 0) return;
+    this.unsent = undefined;
+    for (const [index, one] of unsent.entries()) this.sendFrames(one, index === 0);
+  }
+
   private sendFrames(reply: SliceReply, isFirst: boolean): void {
     const { framed, requestId, budgets, isSparse } = this.scan.spec;
     const { begin = [], sparse } = reply;
@@ -228,7 +239,8 @@ class ScanRun {
   private sendProgress(): void {
     const { budgets, framed, isSparse } = this.scan.spec;
     const nowMs = this.deps.clock.nowMs();
-    if (!framed || nowMs - this.progressAtMs < budgets.progress_ms || this.sink.isDrained === false) return;
+    const isDue = this.unsent === undefined && nowMs - this.progressAtMs >= budgets.progress_ms;
+    if (!framed || !isDue || this.sink.isDrained === false) return;
     this.sink.progress?.({ ...this.scanned, filters: isSparse ? this.filters.withMatches() : this.filters.all() });
     this.progressAtMs = nowMs;
   }
@@ -257,12 +269,12 @@ class ScanRun {
   }
 
   /** Ends a failed scan. Throws if nothing has been sent yet, and otherwise sends the error frame. */
-  private fail(problem: Problem, state: ScanState | null): ScanOutcome {
+  private fail(problem: Problem): ScanOutcome {
     const named =
       problem.code === 'backend'
         ? { ...problem, detail: `${problem.detail} ${this.describeRunningFilters()}` }
         : problem;
-    if (state === null || !this.scan.spec.framed) throw new Refusal(named);
+    if (this.unsent !== undefined || !this.scan.spec.framed) throw new Refusal(named);
     this.sendLeftOut(this.sparse?.takeHeldBack() ?? []);
     this.sink.error?.({ problem: named, filters: this.listResumableFilters() });
     return named.code;

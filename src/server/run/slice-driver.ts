@@ -7,6 +7,7 @@
  * - Each slice waits for a turn (a permit to use a worker), and releases it when the worker replies. A run holds no
  *   worker between slices.
  * - Permission is checked after that wait, right before the slice starts.
+ * - A slice that only compiled is sent again in a new turn, so the run sees none of those replies.
  * - Schemas are fetched between slices, and are sent along with every later slice.
  * - A busy worker reads no messages, so a run is cancelled through a flag in shared memory.
  */
@@ -17,6 +18,7 @@ import { type Problem, Refusal } from '../../core/error-codes.js';
 import { onceForEach } from '../../core/once-for-each.js';
 import type { PageMemory } from '../../core/page-memory.js';
 import type { TaskPool } from '../pool/scan-pool.js';
+import { noCounters } from '../../engine/scan/counters.js';
 import type { ScanSpec } from '../../engine/scan/plan/spec.js';
 import { distrustsSchemas } from '../../engine/scan/plan/plan-schemas.js';
 import {
@@ -26,6 +28,7 @@ import {
   CONTROL_CELLS,
   type ExaminedTimes,
   hasLongSlices,
+  type ScanState,
   type SchemaName,
   type SliceBounds,
   type SliceReply,
@@ -39,7 +42,6 @@ import type { LogReading } from '../../connectors/remote/log-reading.js';
 import { packedForThread } from '../../api/msgpack.js';
 import { abortedBy } from './abort.js';
 import type { BodyMemory } from './body-memory.js';
-import { compileMsOf, schemaCompileMs } from './compile-time.js';
 import { acquire } from './acquire.js';
 import { metSchemas, type OwnSchemas } from './fetched-schemas.js';
 import type { PageBudget } from './page-budget.js';
@@ -110,10 +112,7 @@ export interface SliceDriver {
    * Waits for a turn and runs one slice. Returns the worker's reply, the semaphore's refusal, or `null` if the receiver
    * disconnected during the wait. By default the wait has no limit: a slice past the deadline still has pages to close.
    */
-  run<T>(
-    task: SliceTask | ChunksTask | ExplainTask | BlockTask,
-    waitEndsAtMs?: number,
-  ): Promise<WorkerReply<T> | { readonly refusal: SemaphoreRefusal } | null>;
+  run<T>(task: RunTask, waitEndsAtMs?: number): Promise<WorkerReply<T> | { readonly refusal: SemaphoreRefusal } | null>;
   /**
    * Fetches the schemas that a slice asked for. Call it after every reply, even if `wanted` is undefined. Returns a
    * problem if the registry is down or hasn't answered by the deadline. Once `signals.stop` has aborted, a failed fetch
@@ -142,9 +141,13 @@ const PACKED_SPECS = new WeakMap<ScanSpec, SharedArrayBuffer>();
 /** Serializes a list of filters once. Scans that use the same cached list (`filtersKey`) share one `filters` array. */
 const packedFiltersOf = onceForEach((filters: ScanSpec['filters']) => sharedCopyOf(packedForThread(filters)));
 
-const compileMsOfFilters = onceForEach((filters: ScanSpec['filters']) => ({
-  ms: compileMsOf({ filters, schemas: [] }),
-}));
+/**
+ * How many more slices a run may compile for once it is late or cancelled. Only a compiled scan can close its pages, so
+ * these let a short list end with `deadline` or `cancelled` instead of an error.
+ */
+const LATE_COMPILE_SLICES_MAX = 16;
+
+type RunTask = SliceTask | ChunksTask | ExplainTask | BlockTask;
 
 const FLOODED: Problem = {
   code: 'unavailable',
@@ -154,11 +157,10 @@ const FLOODED: Problem = {
 /** Calls `use` with a driver for the scan. Until `use` is done, `signals.stop` sets the workers' cancel flag. */
 export async function driveSlices<Result>(
   scan: PlannedScan,
-  { pool, turns, clock, registries }: ScanDeps,
+  { pool, turns, clock, metrics, registries }: ScanDeps,
   signals: ScanSignals,
   use: (driver: SliceDriver) => Promise<Result>,
 ): Promise<Result> {
-  const compileMs = compileMsOfFilters(scan.spec.filters).ms + schemaCompileMs(scan.spec.schemas);
   const { topic, segments, registry, isRestricted = false } = scan.spec;
   const fetched = registries?.of(registry).fetched;
   // After too many unknown schema ids in a topic (a "flood"), new ids aren't looked up, and the fault policy `pass`
@@ -166,34 +168,43 @@ export async function driveSlices<Result>(
   // the ids in records that it sends inline are counted under a separate name.
   const mayFlood = isRestricted && segments.some(({ place }) => 'inline' in place);
   const met = metSchemas(fetched, mayFlood ? `bytes sent for ${topic}` : topic, scan.ownSchemas);
+  let lateCompileSlices = 0;
   const driver: SliceDriver = {
     first: firstSliceTask(scan),
     chunk: scan.chunk,
-    async run<T>(task: SliceTask | ChunksTask | ExplainTask | BlockTask, waitEndsAtMs = Infinity) {
+    async run<T>(task: RunTask, waitEndsAtMs = Infinity) {
       // A deferrable slice lets urgent ones go first. A first slice is never deferred: a short scan may share its shard
       // with long ones, and on an overloaded machine a quiet shard's turns take so long that the shard can look busy.
       // Nor is a scan that is sending pages: its slices are short, so it would fall behind the long slices of others.
       const isDeferrable =
         task.kind === 'slice' && task.state !== null && !driver.hasSentPages && hasLongSlices(scan.spec);
       const ask = { shard: scan.shard, units: 1, deadlineAtMs: waitEndsAtMs, isDeferrable };
-      await driver.pageBudget?.reserve(task.kind === 'slice' && task.state === null);
+      if (driver.pageBudget !== undefined)
+        await driver.pageBudget.reserve(task.kind === 'slice' && task.state === null);
       const turn = await acquire(turns, ask, clock, signals.disconnected);
       if (turn === null || 'refusal' in turn) return turn;
       if (driver.pageBudget?.confirm() === false) {
         turn.permit.release(clock.nowMs());
         return driver.run<T>(task, waitEndsAtMs);
       }
+      let reply: WorkerReply<T>;
       try {
         if (scan.mayRead?.() === false) return { problem: REVOKED };
         const told = met === undefined ? task : { ...task, registry, answers: met.answers };
-        const extraMs = (met?.compileMs ?? 0) + ('slice' in task ? (task.compileMs ?? 0) : 0);
-        return await pool.run<T>(told, compileMs + extraMs, (silent) => {
+        reply = await pool.run<T>(told, (silent) => {
           driver.lostWorker = silent;
           scan.bodyMemory?.abandon();
         });
       } finally {
         turn.permit.release(clock.nowMs());
       }
+      if ('ok' in reply || reply.paused === undefined) return reply;
+      if (scan.isCounted !== false) metrics.recordSlice({ ...noCounters(), sliceMs: reply.paused.sliceMs }, []);
+      // Before its first slice a scan has no pages, so other scans needn't wait for their memory while it compiles.
+      if (reply.paused.state === null) driver.pageBudget?.count([], 0);
+      if (signals.stop.aborted || clock.nowMs() >= scan.deadlineAtMs) lateCompileSlices += 1;
+      if (lateCompileSlices > LATE_COMPILE_SLICES_MAX) return { problem: reply.problem };
+      return driver.run<T>(withState(task, reply.paused.state), waitEndsAtMs);
     },
     async fetchSchemas(wanted) {
       try {
@@ -226,6 +237,12 @@ export async function driveSlices<Result>(
   } finally {
     signals.stop.removeEventListener('abort', cancel);
   }
+}
+
+/** Puts back the state whose buffers went to the worker with `task`, and have returned with its reply. */
+function withState(task: RunTask, state: ScanState | null): RunTask {
+  if (task.kind === 'chunks') return { ...task, jobs: task.jobs.with(0, { ...task.jobs[0]!, state }) };
+  return task.kind === 'slice' ? { ...task, state } : task;
 }
 
 /** Returns undefined if the time runs out or `stop` aborts first. Throws the broker's refusal. */

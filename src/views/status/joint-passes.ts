@@ -8,11 +8,10 @@ import { Refusal } from '../../core/error-codes.js';
 import { MATCH_PASSES_PER_TURN } from '../../core/limits/status-limits.js';
 import type { FetchJob, FetchPassReply, FetchTaskReply } from '../tasks/fetch/fetch-task.js';
 
-type RunPasses = (jobs: readonly FetchJob[], compileMs: number, signal: AbortSignal) => Promise<FetchTaskReply>;
+type RunPasses = (jobs: readonly FetchJob[], signal: AbortSignal) => Promise<FetchTaskReply>;
 
 interface QueuedPass {
   readonly job: FetchJob;
-  readonly compileMs: number;
   resolve(reply: FetchPassReply): void;
   reject(thrown: unknown): void;
 }
@@ -26,7 +25,7 @@ export class JointPasses {
     this.#runPasses = runPasses;
   }
 
-  run(job: FetchJob, compileMs: number, signal: AbortSignal): Promise<FetchPassReply> {
+  run(job: FetchJob, signal: AbortSignal): Promise<FetchPassReply> {
     if (!this.#asked.has(signal)) {
       this.#asked.set(signal, []);
       setImmediate(() => {
@@ -35,7 +34,7 @@ export class JointPasses {
         void this.#runAll(asked, MATCH_PASSES_PER_TURN, signal);
       });
     }
-    return new Promise((resolve, reject) => this.#asked.get(signal)!.push({ job, compileMs, resolve, reject }));
+    return new Promise((resolve, reject) => this.#asked.get(signal)!.push({ job, resolve, reject }));
   }
 
   /** A worker task may run out of time before its last passes. Those go into the next task. */
@@ -44,8 +43,7 @@ export class JointPasses {
       const some = left.splice(0, perTurn);
       try {
         const jobs = some.map(({ job }) => job);
-        const compileMs = some.reduce((sum, one) => sum + one.compileMs, 0);
-        const { passes } = await this.#runPasses(jobs, compileMs, signal);
+        const { passes } = await this.#runPasses(jobs, signal);
         for (const [at, pass] of passes.entries()) {
           if ('problem' in pass) some[at]!.reject(new Refusal(pass.problem));
           else some[at]!.resolve(pass);

@@ -2,14 +2,10 @@
 import { Refusal } from '../../core/error-codes.js';
 import { secretMarkIn } from '../../core/options/secret-mark.js';
 import { planSavedFilter, type SavedDefinition } from '../../engine/scan/plan/plan-resolved.js';
-import { compileMsOf } from '../../server/run/compile-time.js';
 import type { ComparedDefinition, CompareTask } from './compare/compare-task.js';
 
 /** Where `optionsOf` in `../../engine/scan/compile/bound-options.ts` puts the hashes of the listed schemas. */
 const SCHEMAS_INDEX = 4;
-
-/** Time allowed for each path in `keep`, `hide` or `hash`. Parsing and comparing one takes up to a fifth of this. */
-const COMPARED_PATH_MS = 1;
 
 export function planCompare(before: SavedDefinition | undefined, after: SavedDefinition): CompareTask {
   return { kind: 'compare', before: before && planCompared(before), after: planCompared(after) };
@@ -27,12 +23,4 @@ function planCompared(definition: SavedDefinition): ComparedDefinition | undefin
     if (thrown instanceof Refusal) return undefined;
     throw thrown;
   }
-}
-
-/** Returns the time allowed for compiling both definitions of a comparison, in ms. */
-export function compareCompileMs({ before, after }: CompareTask): number {
-  if (before === undefined || after === undefined) return 0;
-  const filters = [before.filter, after.filter];
-  const paths = filters.flatMap(({ keep = [], hide = [], hash = [] }) => [...keep, ...hide, ...hash]);
-  return compileMsOf({ filters, schemas: [] }) + paths.length * COMPARED_PATH_MS;
 }

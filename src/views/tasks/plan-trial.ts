@@ -5,7 +5,6 @@
 import type { RangeRequest } from '../../api/preview.js';
 import { type DefineRequest, planFilterText } from '../../engine/scan/plan/plan-filter.js';
 import { type ExplainPlan, planRange, type RangeInput } from '../../engine/scan/plan/plan-preview.js';
-import { schemaCompileMs } from '../../server/run/compile-time.js';
 import type { TrialTask } from './trial/trial-task.js';
 
 type TrialRequest = DefineRequest &
@@ -21,12 +20,8 @@ const TRIAL_MS = 15_000;
 export function planTrial(request: TrialRequest, input: RangeInput): ExplainPlan {
   const { latest, ofKeys, isPrivate, max_records: maxRecords = 0 } = request;
   const deadlineMs = Math.min(TRIAL_MS, input.caps.deadline_ms);
-  const schemas = [latest, ofKeys].flatMap(({ schema, earlier }) => [
-    ...(schema ? [schema] : []),
-    ...(earlier?.schemas ?? []),
-  ]);
   return {
     scan: planRange(request, planFilterText({ ...request, validate: 'all' }, ''), { deadlineMs, ...input }),
-    job: { kind: 'trial', maxRecords, latest, ofKeys, isPrivate, found: null, compileMs: schemaCompileMs(schemas) },
+    job: { kind: 'trial', maxRecords, latest, ofKeys, isPrivate, found: null },
   };
 }

@@ -6,33 +6,35 @@ import { CONTROL_CELLS } from '../../engine/scan/task.js';
 import type { RequestContext } from '../../server/run/run-request.js';
 import type { Runner } from '../../server/run/runner.js';
 import type { FetchJob, FetchPassReply, FetchTask, FetchTaskReply } from './fetch/fetch-task.js';
-import { compareCompileMs, planCompare } from './plan-compare.js';
+import { planCompare } from './plan-compare.js';
 
 /** Filters fetched batches on a worker. The caller holds a scan's admission slot, and `signal` has its deadline. */
 export async function runFetchPass(
   runner: Runner,
   shard: string,
   job: FetchJob,
-  compileMs: number,
   signal: AbortSignal,
 ): Promise<FetchPassReply> {
-  const pass = (await runFetchPasses(runner, shard, [job], compileMs, signal)).passes[0]!;
+  const pass = (await runFetchPasses(runner, shard, [job], signal)).passes[0]!;
   if ('problem' in pass) throw new Refusal(pass.problem);
   return pass;
 }
 
-/** Like {@link runFetchPass}, for as many of `jobs` as one turn gets to. Throws only if the whole turn fails. */
+/** Like {@link runFetchPass}, for as many of `jobs` as one turn gets to. Throws only if a whole turn fails. */
 export async function runFetchPasses(
   runner: Runner,
   shard: string,
   jobs: readonly FetchJob[],
-  compileMs: number,
   signal: AbortSignal,
 ): Promise<FetchTaskReply> {
   const control = new SharedArrayBuffer(CONTROL_CELLS * Int32Array.BYTES_PER_ELEMENT);
   const { bounds } = runner.settings;
   const task: FetchTask = { kind: 'fetch', jobs, control, bounds };
-  return (await runner.onTurn<FetchTaskReply>(task, compileMs, shard, Infinity, signal)).ok;
+  for (;;) {
+    const { ok } = await runner.onTurn<FetchTaskReply>(task, shard, Infinity, signal);
+    // A turn that has only compiled gets to no job.
+    if (ok.passes.length > 0) return ok;
+  }
 }
 
 /** Returns what more a view's readers can see if `after` replaces `before`, which is undefined if it isn't known. */
@@ -45,5 +47,5 @@ export async function runCompare(
 ): Promise<Gain[]> {
   const task = planCompare(before, after);
   const deadlineAtMs = runner.waitEndsAtMs(context);
-  return (await runner.onTurn<Gain[]>(task, compareCompileMs(task), context.shard, deadlineAtMs, disconnected)).ok;
+  return (await runner.onTurn<Gain[]>(task, context.shard, deadlineAtMs, disconnected)).ok;
 }

@@ -25,9 +25,9 @@ it("time in which a worker doesn't run is not held against it", async () => {
   expect(restarts).toEqual([]);
 });
 
-it('a task whose filters take time to compile is given that time on top', async () => {
+it('a step of compiling has its own limit on top of the time of its task', async () => {
   const { pool } = await start({ killAfterMs: 100 });
-  expect(problemOfReply(await pool.run(taskOf('hang'), 150))).toMatchObject({ retryable: true, limit: 250 });
+  expect(problemOfReply(await pool.run(taskOf('hang in a step')))).toMatchObject({ retryable: true, limit: 250 });
 });
 
 it('a task that answered in time is not killed, however late its answer is looked at', async () => {
@@ -55,7 +55,7 @@ it('a task behind a stuck one does not have its time counted while the worker is
 it('tells when a killed worker can no longer write to shared memory', async () => {
   const bytes = new Uint8Array(new SharedArrayBuffer(16 << 20));
   const { pool } = await start({ killAfterMs: 200, setup: { ...SETUP, pageMemory: bytes.buffer } });
-  await new Promise((resolve) => void pool.run(taskOf('scribble'), 0, resolve));
+  await new Promise((resolve) => void pool.run(taskOf('scribble'), resolve));
   expect(Atomics.exchange(bytes, bytes.length - 1, 0)).not.toBe(0);
   await pool.run(taskOf('answer'));
   expect(bytes.at(-1)).toBe(0);

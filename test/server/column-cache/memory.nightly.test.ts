@@ -73,11 +73,7 @@ it('counts reads and queues builds in 28 MiB', async ({ annotate }) => {
     const block = { ...blockName(read >> 1), leadIn: startMark() };
     const spec = new SharedArrayBuffer(BUILD_PLANS_BYTES_MAX / BUILDS_QUEUED_MAX);
     const file = { stream: 's', topic: 't', store: 'data', path: `shop/orders/0/${read}` };
-    queue.noteColdRead(
-      { task: { kind: 'block', scanKey: '1', spec, segment: 0, block }, file, compileMs: 0 },
-      '',
-      read,
-    );
+    queue.noteColdRead({ task: { kind: 'block', scanKey: '1', spec, segment: 0, block }, file }, '', read);
   }
   const grown = usage().heapUsed - before + BUILD_PLANS_BYTES_MAX;
   await annotate(`${(grown / MIB).toFixed(1)} MiB`);

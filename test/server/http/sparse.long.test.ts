@@ -236,10 +236,12 @@ it('a scan whose filters are all refused claims no progress', async () => {
   expect(last.others).toEqual({ count: 0, matches: [] });
 });
 
-it('a deadline lists every filter as stopped, and none as finished', async () => {
+it('a deadline before the first record is a retryable status', async () => {
+  // Reading so many records takes longer than the deadline.
   const segments = listOf(...times(20_000, () => ({ tenant: 't0' })));
-  const { last } = await scan(service, { segments, filters: tenants(3), sparse: true, pages: 0, deadline_ms: 1 });
-  expect([last.others.count, last.filters.map(({ stop }) => stop)]).toEqual([0, ['deadline', 'deadline', 'deadline']]);
+  const more = { segments, filters: tenants(3), start: 'last', sparse: true, pages: 0, deadline_ms: 1 };
+  const { status, headers, last } = await scan(service, more);
+  expect([status, headers['retry-after'], last.retryable]).toEqual([503, '1', true]);
 });
 
 it.each([

@@ -23,8 +23,8 @@ it.each([
   const task = { kind: 'slice', control: new SharedArrayBuffer(4 * CONTROL_CELLS), bounds } as SliceTask;
   const kill = vi.fn<() => void>();
   const timer = new KillTimer(
-    { killAfterMs: 2000, compileMs: 7, payloadBytesMax: limit * MIB },
-    { kill, cpuMs: Date.now, largeRecordBytes },
+    { killAfterMs: 2000, payloadBytesMax: limit * MIB },
+    { kill, cpuMs: Date.now, largeRecordBytes, extraMs: () => 7 },
   );
   for (const records of slices) {
     resetLargeRecord();
@@ -41,19 +41,19 @@ it.each([
 it('a compressed payload gives time for each MiB that it decompresses to', () => {
   vi.useFakeTimers();
   const kill = vi.fn<() => void>();
-  const times = { killAfterMs: 2000, compileMs: 0, payloadBytesMax: 16 * MIB };
-  const timer = new KillTimer(times, { kill, cpuMs: Date.now, largeRecordBytes });
+  const times = { killAfterMs: 2000, payloadBytesMax: 16 * MIB };
+  const timer = new KillTimer(times, { kill, cpuMs: Date.now, largeRecordBytes, extraMs: () => 0 });
   resetLargeRecord();
   unpackPayload(gzipSync(Buffer.alloc(2.5 * MIB)), 16 * MIB);
   vi.advanceTimersByTime(6000);
   expect([timer.allowedMs, kill.mock.calls.length]).toEqual([6000, 1]);
 });
 
-function timedTask(cpuMs: () => number) {
+function timedTask(cpuMs: () => number, extraMs = (): number => 0) {
   vi.useFakeTimers();
   const kill = vi.fn<() => void>();
-  const times = { killAfterMs: 2000, compileMs: 0, payloadBytesMax: MIB };
-  return { kill, timer: new KillTimer(times, { kill, cpuMs, largeRecordBytes: () => 0 }) };
+  const times = { killAfterMs: 2000, payloadBytesMax: MIB };
+  return { kill, timer: new KillTimer(times, { kill, cpuMs, largeRecordBytes: () => 0, extraMs }) };
 }
 
 it.each([10, 100, 1000])('a worker that gets one part in %i of a CPU has that many times as long', (parts) => {
@@ -81,5 +81,16 @@ it.each([0, Number.NaN])('a worker whose CPU time stays at %d is given up after 
   vi.advanceTimersByTime(59_999);
   expect(kill).not.toHaveBeenCalled();
   vi.advanceTimersByTime(2000);
+  expect(kill).toHaveBeenCalledOnce();
+});
+
+it('a step of compiling gives only the time that it took, once it has ended', () => {
+  let extraMs = 4000;
+  const { kill } = timedTask(Date.now, () => extraMs);
+  vi.advanceTimersByTime(3000);
+  extraMs = 3000;
+  vi.advanceTimersByTime(1999);
+  expect(kill).not.toHaveBeenCalled();
+  vi.advanceTimersByTime(1);
   expect(kill).toHaveBeenCalledOnce();
 });

@@ -5,8 +5,6 @@ import type { TestTask, WorkerReply } from '../../../src/engine/scan/task.js';
 import { workerModules } from '../../support/kernel.js';
 
 export const WORKER = new URL('../../../dist/test/support/misbehaving-worker.js', import.meta.url);
-/** Extra time for a task that must not be killed, however busy the machine is. */
-const PATIENCE_MS = 60_000;
 const THREAD = new URL('../../../dist/src/server/pool/thread.js', import.meta.url);
 
 export function taskOf(record: string): TestTask {
@@ -47,7 +45,7 @@ export async function start(more: Partial<PoolOptions> = {}): Promise<{ pool: Sc
 
 /** The thread that answers, which shows that the pool still works and whether the thread is a new one. */
 export async function answering(pool: ScanPool): Promise<number> {
-  const reply = await pool.run<{ threadId: number }>(taskOf('answer'), PATIENCE_MS);
+  const reply = await pool.run<{ threadId: number }>(taskOf('answer'));
   if ('problem' in reply) throw new Error(reply.problem.detail);
   return reply.ok.threadId;
 }

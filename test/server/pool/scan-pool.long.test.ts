@@ -138,3 +138,14 @@ it("busy time counts a task once, and doesn't fall when its worker is replaced",
   await answering(pool);
   expect(pool.busyMs()).toBeGreaterThan(afterMs);
 });
+
+it('partly compiled filters wait for their worker, but only one task does', async () => {
+  const { pool } = await start({ workers: 2 });
+  const task = { ...taskOf('pause'), scanKey: 'list', spec: new SharedArrayBuffer(1) };
+  const compile = async (): Promise<number> => Number(problemOfReply(await pool.run(task)).detail);
+  const first = await compile();
+  // The worker that was used last gets the next task, so it is busy when the list returns.
+  const [other, waiting, further] = await Promise.all([answering(pool), compile(), compile()]);
+  expect([other, waiting]).toEqual([first, first]);
+  expect(further).not.toBe(first);
+});

@@ -13,7 +13,7 @@ it("a lost worker's page buffers stay held until its thread has stopped", async 
   let stopThread!: () => void;
   const silent = new Promise<void>((resolve) => (stopThread = resolve));
   const pool: ScanDeps['pool'] = {
-    async run(task, _compileMs, onLost) {
+    async run(task, onLost) {
       pageMemory.take((task as SliceTask).pageHolder!, 1);
       onLost!(silent);
       return { problem: INTERNAL_FAULT };

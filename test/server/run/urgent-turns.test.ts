@@ -85,7 +85,7 @@ it.each<[string, number, Waiter]>([
 it('any other task of a busy shard is urgent, until its caller disconnects', async () => {
   const { runtime, counts } = await startOccupied();
   const disconnected = new AbortController();
-  const passes = runFetchPasses(runtime.runner, 'busy', [], 0, disconnected.signal);
+  const passes = runFetchPasses(runtime.runner, 'busy', [], disconnected.signal);
   expect(counts()).toEqual({ waiting: 1, urgent: 1 });
   disconnected.abort();
   await expect(passes).rejects.toThrow('disconnected');

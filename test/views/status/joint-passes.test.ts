@@ -12,7 +12,7 @@ async function runTogether(letters: string): Promise<{ turns: string[]; outcomes
     return { passes: jobs.slice(0, 3) as unknown as FetchPassReply[] };
   });
   const { signal } = new AbortController();
-  const asked = letters.split('').map((topic) => passes.run({ topic } as FetchJob, 0, signal));
+  const asked = letters.split('').map((topic) => passes.run({ topic } as FetchJob, signal));
   const settled = await Promise.allSettled(asked);
   return { turns, outcomes: settled.map((one) => ('value' in one ? one.value : one.reason.message)) };
 }

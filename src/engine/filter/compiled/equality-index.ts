@@ -22,10 +22,8 @@ import type { FrameTable } from '../../../core/kernel.js';
 import { EVALUATIONS_BETWEEN_CHECKS } from '../../../core/limits/limits.js';
 import type { Slots } from '../../../core/record/slots.js';
 import { NO_REASON } from '../../../core/record/verdict.js';
-import { type LoweredFilter, NOTHING } from '../ir.js';
 import type { HeaderReader } from './deps.js';
-import type { ProgramParts } from './expression/expression-test.js';
-import { type Branch, type Gate, type Group, IndexBuilder, type IndexNode } from './index-tree.js';
+import type { Branch, Gate, Group, IndexBuilder, IndexNode } from './index-tree.js';
 import { ABSENT, UNDECIDED, UNKNOWN_VALUE } from './literal-table.js';
 import type { ProgramRecord } from './record.js';
 
@@ -71,28 +69,14 @@ export class EqualityIndex {
   private readonly isActive: Uint8Array;
   private readonly groupsOf: readonly (readonly Group[])[];
 
-  /** If `isOn` is false, every active filter is a candidate for every record. Only `members` are ever candidates. */
-  constructor(
-    parts: ProgramParts,
-    headers: HeaderReader,
-    filters: readonly LoweredFilter[],
-    rejects: RejectsByHeaders,
-    isOn: boolean,
-    members: Iterable<number>,
-  ) {
-    this.record = parts.record;
+  /** Only the filters that `builder` has placed are ever candidates. */
+  constructor(builder: IndexBuilder, record: ProgramRecord, headers: HeaderReader, rejects: RejectsByHeaders) {
+    this.record = record;
     this.headers = headers;
     this.rejects = rejects;
-    this.candidates = new Int32Array(filters.length);
-    this.isActive = new Uint8Array(filters.length);
-    const builder = new IndexBuilder(filters, parts);
+    this.candidates = new Int32Array(builder.groupsOf.length);
+    this.isActive = new Uint8Array(builder.groupsOf.length);
     this.root = builder.root;
-    for (const index of members) {
-      // As a candidate for every record, a refused entry would keep the scan from skipping any.
-      if (filters[index] === NOTHING) continue;
-      if (isOn) builder.place(index);
-      else builder.root.addFilter(index);
-    }
     this.groupsOf = builder.groupsOf;
     this.maySkipRejected = this.root.filters.length === 0;
     this.testsHeadersOnly = this.root.testsHeadersOnly;

@@ -6,7 +6,8 @@
  */
 import { SLOT_NULL, type Slots } from '../../../core/record/slots.js';
 import { MATCH } from '../../../core/record/truth.js';
-import { type LoweredFilter, keyRulesOf, type Scalar } from '../ir.js';
+import { mapInSteps, type Steps } from '../../../core/steps.js';
+import { type LoweredFilter, NOTHING, keyRulesOf, type Scalar } from '../ir.js';
 import type { ExpressionLeaf } from '../term.js';
 import {
   type ComputedEquality,
@@ -20,7 +21,14 @@ import {
 import type { ProgramParts } from './expression/expression-test.js';
 import { booleanOf, type Operand } from './expression/operand.js';
 import { lazyTest, type Test, type TypedReader } from './leaf-tests.js';
-import { ABSENT, type LiteralTable, literalTable, UNKNOWN_VALUE } from './literal-table.js';
+import {
+  ABSENT,
+  createTableKey,
+  type LiteralTable,
+  literalTable,
+  type TableKey,
+  UNKNOWN_VALUE,
+} from './literal-table.js';
 import { OperandTable } from './operand-table.js';
 import { payloadKey } from './payloads.js';
 import { FAULTED, type SlotSource } from './record.js';
@@ -117,6 +125,8 @@ export class Branch extends Lookup {
   readonly whenEmpty = new IndexNode();
   readonly whenMistyped = new IndexNode();
   private readonly readTyped: TypedReader | undefined;
+  /** One for each literal, until the table is built. */
+  private readonly keys: TableKey[] = [];
   private built: LiteralTable | null = null;
 
   constructor(source: SlotSource, slot: number, kind: Equality['kind'], readTyped: TypedReader | undefined) {
@@ -127,8 +137,14 @@ export class Branch extends Lookup {
     this.readTyped = kind === 'string' || kind === 'integer' ? readTyped : undefined;
   }
 
+  override nodeOf(literal: Scalar): IndexNode {
+    const node = super.nodeOf(literal);
+    if (this.keys.length < this.literals.length) this.keys.push(createTableKey(this.kind, literal));
+    return node;
+  }
+
   get table(): LiteralTable {
-    return (this.built ??= literalTable(this.kind, this.literals));
+    return (this.built ??= literalTable(this.kind, this.keys.splice(0)));
   }
 
   /** A slower search that handles logical types, for a current value for which `table` gave UNKNOWN_VALUE. */
@@ -178,6 +194,11 @@ class HazardGate implements Gate {
 
 type AnyEquality = Equality | ComputedEquality;
 
+/** True if the filter's place in the index depends on how many other filters use its literals. */
+function hasChoice({ onHeaders, computed, onPayload }: FilterEqualities): boolean {
+  return onHeaders.length > 0 || computed.length + onPayload.length > 1;
+}
+
 /** Each filter goes under the equality whose literals it shares with the fewest other filters. */
 export class IndexBuilder {
   readonly root = new IndexNode();
@@ -186,7 +207,7 @@ export class IndexBuilder {
   private readonly equalities: readonly FilterEqualities[];
   private readonly parts: ProgramParts;
   /** How many filters use each pair of value and literal. They are counted only if some filter has a choice. */
-  private sharingCounts: Map<string, number> | undefined;
+  private readonly sharingCounts = new Map<string, number>();
 
   constructor(filters: readonly LoweredFilter[], parts: ProgramParts) {
     this.filters = filters;
@@ -195,7 +216,20 @@ export class IndexBuilder {
     this.equalities = filters.map(equalitiesOf);
   }
 
-  place(index: number): void {
+  /** Adds the filters with these indexes. If `isOn` is false, each is a candidate for every record. */
+  *placeAll(members: Iterable<number>, isOn: boolean): Steps<void> {
+    if (isOn && this.equalities.some(hasChoice))
+      yield* mapInSteps(this.equalities, (facts, index) => this.countSharing(index, facts));
+    for (const index of members) {
+      // As a candidate for every record, a refused entry would keep the scan from skipping any.
+      if (this.filters[index] === NOTHING) continue;
+      if (isOn) this.place(index);
+      else this.root.addFilter(index);
+      yield;
+    }
+  }
+
+  private place(index: number): void {
     const facts = this.equalities[index]!;
     const header = this.leastShared(index, facts.onHeaders);
     const second = this.leastShared(index, [...facts.computed, ...facts.onPayload]);
@@ -293,18 +327,14 @@ export class IndexBuilder {
   }
 
   private sharingCount(index: number, equality: AnyEquality): number {
-    const sharingCounts = (this.sharingCounts ??= this.countSharing());
-    return Math.max(...this.sharingKeys(index, equality).map((key) => sharingCounts.get(key)!));
+    return Math.max(...this.sharingKeys(index, equality).map((key) => this.sharingCounts.get(key)!));
   }
 
-  private countSharing(): Map<string, number> {
-    const sharingCounts = new Map<string, number>();
-    for (const [index, { onHeaders, computed, onPayload }] of this.equalities.entries()) {
-      for (const equality of [...onHeaders, ...computed, ...onPayload]) {
-        for (const key of this.sharingKeys(index, equality)) sharingCounts.set(key, (sharingCounts.get(key) ?? 0) + 1);
-      }
+  private countSharing(index: number, { onHeaders, computed, onPayload }: FilterEqualities): void {
+    const { sharingCounts } = this;
+    for (const equality of [...onHeaders, ...computed, ...onPayload]) {
+      for (const key of this.sharingKeys(index, equality)) sharingCounts.set(key, (sharingCounts.get(key) ?? 0) + 1);
     }
-    return sharingCounts;
   }
 
   private sharingKeys(index: number, equality: AnyEquality): string[] {

@@ -53,18 +53,28 @@ export interface LiteralTable {
   find(bytes: Uint8Array, slots: Slots, index: number, walker: Unescaper): number;
 }
 
-/** Builds a table of distinct literals of one kind. Its results are indices into `literals`. */
-export function literalTable(kind: LiteralKind, literals: readonly Scalar[]): LiteralTable {
-  const prepared = literals.map((literal) => new CompareLiteral(literal, 'exact'));
+/** A literal in the form that a table compares. */
+export type TableKey = Uint8Array | number | boolean;
+
+/** Making the keys takes most of a table's time. So it is a separate step, which the caller can spread over slices. */
+export function createTableKey(kind: LiteralKind, literal: Scalar): TableKey {
+  const { bytes, boolean, number, numberForm } = new CompareLiteral(literal, 'exact');
+  if (kind === 'string') return bytes;
+  if (kind === 'boolean') return boolean;
+  return kind === 'integer' && numberForm !== FORM_SAFE ? NaN : number;
+}
+
+/** Builds a table of distinct literals. `keys` must be made for the same `kind`. Its results are indices into `keys`. */
+export function literalTable(kind: LiteralKind, keys: readonly TableKey[]): LiteralTable {
   switch (kind) {
     case 'string':
-      return new TextTable(prepared.map(({ bytes }) => bytes));
+      return new TextTable(keys as Uint8Array[]);
     case 'integer':
-      return new IntegerTable(prepared.map(({ number, numberForm }) => (numberForm === FORM_SAFE ? number : NaN)));
+      return new IntegerTable(keys as number[]);
     case 'double':
-      return new DoubleTable(prepared.map(({ number }) => number));
+      return new DoubleTable(keys as number[]);
     case 'boolean':
-      return new BooleanTable(prepared.map(({ boolean }) => boolean));
+      return new BooleanTable(keys as boolean[]);
     case 'null':
       return {
         find: (_bytes, slots, index) => (slots.kinds[index] === SLOT_NULL ? 0 : ofOtherKind(slots.kinds[index])),
@@ -169,7 +179,8 @@ export class NumberTable {
     this.numbers = Float64Array.from(numbers);
     this.chains = new Chains(numbers.length);
     this.hasWideLiterals = numbers.some(Number.isNaN);
-    for (const [literalIndex, number] of numbers.entries()) {
+    for (let literalIndex = 0; literalIndex < numbers.length; literalIndex++) {
+      const number = numbers[literalIndex]!;
       if (!Number.isNaN(number)) this.chains.add(hashOfNumber(number), literalIndex);
     }
   }

@@ -13,10 +13,12 @@
  */
 import type { SchemaFinder } from '../../codec/schema-source.js';
 import { CONTENT_TYPE_KEY, SCHEMA_ID_KEY } from '../../../core/record/header-value.js';
+import { withExtraTime } from '../../../core/extra-time.js';
 import type { FrameTable, Kernel, Prefilter } from '../../../core/kernel.js';
 import { pathKey } from '../../../core/record/path.js';
 import { MARK_RULED_OUT } from '../../../core/record/record-marks.js';
 import { MATCH, NO_MATCH, UNKNOWN } from '../../../core/record/truth.js';
+import { finishSteps, mapInSteps, type Steps } from '../../../core/steps.js';
 import {
   FAULT,
   FOREIGN_CODEC,
@@ -51,7 +53,7 @@ import { createSchemaFinder } from '../listed-schemas.js';
 import { deriveRequirement } from '../requirement.js';
 import { compareTest } from './compare-tests.js';
 import type { FamilySchema, ProgramDeps } from './deps.js';
-import { isQuickOnHeaders } from './equality.js';
+import { equalitiesOf, isQuickOnHeaders } from './equality.js';
 import { expressionTest, type ProgramParts } from './expression/expression-test.js';
 import { keyPathsOf, type KeyValues, keyValues } from './key-values.js';
 import { guardedTest } from './leaf-guards.js';
@@ -68,6 +70,7 @@ import { allTest, anyTest, notTest } from './logic-tests.js';
 import { type LacksTenant, lacksTenantTest } from './other-tenants.js';
 import { type Payload, payloadKey, payloadSources } from './payloads.js';
 import { EqualityIndex } from './equality-index.js';
+import { IndexBuilder } from './index-tree.js';
 import type { ProgramValueSources } from './value-reader.js';
 import { FAULTED, type LogEntry, ProgramRecord, SlotSource } from './record.js';
 import { buildRowImage } from './row-image.js';
@@ -171,11 +174,18 @@ export interface ProgramOptions<Schema extends FamilySchema = FamilySchema> {
   readonly selectable?: number;
 }
 
+/** Like {@link compileProgramInSteps}, without a pause. */
+export function compileProgram<Schema extends FamilySchema>(
+  ...inputs: Parameters<typeof compileProgramInSteps<Schema>>
+): InspectableProgram {
+  return withExtraTime(() => finishSteps(compileProgramInSteps(...inputs)));
+}
+
 /**
  * Compiles validated filters into one program. A filter's closures are made when it is first evaluated, because the
  * listener replaces a program of thousands whenever a view joins.
  */
-export function compileProgram<Schema extends FamilySchema>(
+export function* compileProgramInSteps<Schema extends FamilySchema>(
   filters: readonly LoweredFilter[],
   deps: ProgramDeps<Schema>,
   {
@@ -188,7 +198,9 @@ export function compileProgram<Schema extends FamilySchema>(
     readers = [],
     selectable,
   }: ProgramOptions<Schema> = {},
-): InspectableProgram {
+): Steps<InspectableProgram> {
+  // `equalitiesOf` caches its results, so the larger steps below find them ready.
+  yield* mapInSteps(filters.slice(0, selectable), equalitiesOf);
   const keyPaths = keyPathsOf(filters);
   const keys = wantedKeys(filters, keyPaths.length > 0);
   const keySlots = new Map(keys.map((key, slot) => [key, slot]));
@@ -203,6 +215,7 @@ export function compileProgram<Schema extends FamilySchema>(
   const headerSource = new SlotSource(headers.slots, record.headerTexts, null, null);
   const setting = { record, deps, finder, keySlots };
   const payloads = payloadSources([...filters, ...readers], setting);
+  yield;
   const keyReadings: Record<string, KeyValues> = {};
   const keyOf = (filter: LoweredFilter): KeyValues =>
     (keyReadings[keyRulesOf(filter)] ??= keyValues(filter, keyPaths, setting));
@@ -245,16 +258,20 @@ export function compileProgram<Schema extends FamilySchema>(
   };
   const rejectsByHeaders = (filter: number, bytes: Uint8Array) => filterAt(filter).rejectsByHeaders(record, bytes);
   const indexed = filters.slice(0, selectable);
-  const createIndex = (members: Iterable<number>) =>
-    new EqualityIndex(parts, headers, indexed, rejectsByHeaders, isIndexed, members);
+  function* createIndex(members: Iterable<number>): Steps<EqualityIndex> {
+    const builder = new IndexBuilder(indexed, parts);
+    yield* builder.placeAll(members, isIndexed);
+    return new EqualityIndex(builder, record, headers, rejectsByHeaders);
+  }
+  const index = yield* createIndex(indexed.keys());
   const image = isIndexed ? buildRowImage(indexed, payloadOf, deps.limits) : null;
   return new FilterProgram(
     record,
     [...payloads.values()].map(({ source }) => source),
     filters.length,
     filterAt,
-    createIndex(indexed.keys()),
-    image === null ? null : new RowSelector(record, image, indexed.length, createIndex),
+    index,
+    image === null ? null : yield* RowSelector.create(record, image, indexed.length, createIndex),
     new ProgramPrefilters(filters, parts, record, deps, kernel),
     stored !== undefined ? null : new UnpackedRecords(record, deps, compileUnpacked),
     { tape: deps.tape, headers: headerSource, keySlots, payloadOf },

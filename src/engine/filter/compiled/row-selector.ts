@@ -8,6 +8,7 @@
  * the same way, so that no JavaScript runs for them.
  */
 import type { RowJudge } from '../../codec/walker.js';
+import type { Steps } from '../../../core/steps.js';
 import type { EqualityIndex } from './equality-index.js';
 import { COUNT_MASK, type ProgramRecord } from './record.js';
 import type { FilterGroup, RowImage } from './row-image.js';
@@ -40,12 +41,26 @@ export class RowSelector {
   /** That record's row in the kernel's answers. */
   private row = 0;
 
-  /** The program has `count` filters. `indexOf` builds an index of some of them. */
-  constructor(
+  /** The program has `count` filters. `createIndex` builds an index of some of them. */
+  static *create(
+    record: ProgramRecord,
+    image: RowImage,
+    count: number,
+    createIndex: (members: readonly number[]) => Steps<EqualityIndex>,
+  ): Steps<RowSelector> {
+    const bitPositions = new Int32Array(count).fill(-1);
+    for (const [filterGroup, { filters }] of image.filterGroups.entries()) {
+      for (const [bit, filter] of filters.entries()) bitPositions[filter] = 32 * filterGroup + bit;
+    }
+    const others = [...bitPositions.keys()].filter((filter) => bitPositions[filter]! < 0);
+    return new RowSelector(record, image, bitPositions, others.length === 0 ? null : yield* createIndex(others));
+  }
+
+  private constructor(
     record: ProgramRecord,
     { judge, words, filterGroups, isSingle, payloadBytesMax }: RowImage,
-    count: number,
-    indexOf: (members: readonly number[]) => EqualityIndex,
+    bitPositions: Int32Array,
+    others: EqualityIndex | null,
   ) {
     this.isSingle = isSingle;
     this.payloadBytesMax = payloadBytesMax;
@@ -55,12 +70,8 @@ export class RowSelector {
     this.filterGroups = filterGroups;
     this.active = new Int32Array(filterGroups.length);
     this.selecting = new Int32Array(filterGroups.length);
-    this.bitPositions = new Int32Array(count).fill(-1);
-    for (const [filterGroup, { filters }] of filterGroups.entries()) {
-      for (const [bit, filter] of filters.entries()) this.bitPositions[filter] = 32 * filterGroup + bit;
-    }
-    const others = [...this.bitPositions.keys()].filter((filter) => this.bitPositions[filter]! < 0);
-    this.others = others.length === 0 ? null : indexOf(others);
+    this.bitPositions = bitPositions;
+    this.others = others;
     this.maySkipRejected = this.others?.maySkipRejected ?? true;
   }
 

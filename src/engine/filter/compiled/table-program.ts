@@ -10,6 +10,7 @@
 import type { FrameTable, Prefilter } from '../../../core/kernel.js';
 import { FILTER_WORK_MAX } from '../../../core/limits/expression-limits.js';
 import { onceForEach } from '../../../core/once-for-each.js';
+import { mapInSteps, type Steps } from '../../../core/steps.js';
 import { FAULT, NOT_CHANGE_EVENT, type Outcome, outcome, REJECTED } from '../../../core/record/verdict.js';
 import type { LoweredFilter } from '../ir.js';
 import { type Part, type PartMaker, type SchemaOutline, sharedIn } from '../table/row-judge.js';
@@ -43,12 +44,12 @@ export type OutlineOf = (schema: FamilySchema) => SchemaOutline;
 export class TableProgram implements Program {
   readonly count: number;
   readonly candidates: Int32Array;
-  readonly places: ProgramValueSources;
   topic = '';
   partition = -1;
   work = 0;
-  private readonly inner: Program;
-  private readonly members: readonly Member[];
+  /** Both are set by `create`. */
+  private inner!: InspectableProgram;
+  private members!: readonly Member[];
   private readonly families: Family[] = [];
   private readonly triggers: LoweredFilter[] = [];
   /** The member that each trigger belongs to. */
@@ -64,18 +65,25 @@ export class TableProgram implements Program {
   private selection = 0;
   private selected = 0;
 
-  constructor(
+  static *create(
     filters: readonly LoweredFilter[],
-    compile: (filters: readonly LoweredFilter[], selectable: number) => InspectableProgram,
+    compile: (filters: readonly LoweredFilter[], selectable: number) => Steps<InspectableProgram>,
     outlineOf: OutlineOf,
-  ) {
+  ): Steps<TableProgram> {
+    const program = new TableProgram(filters.length, outlineOf);
+    program.members = yield* mapInSteps(filters, (filter, i) => program.memberOf(filter, i));
+    program.inner = yield* compile([...program.triggers, ...program.parts], program.triggers.length);
+    return program;
+  }
+
+  private constructor(count: number, outlineOf: OutlineOf) {
     this.outlineOf = outlineOf;
-    this.count = filters.length;
-    this.candidates = new Int32Array(filters.length);
-    this.members = filters.map((filter, i) => this.memberOf(filter, i));
-    const inner = compile([...this.triggers, ...this.parts], this.triggers.length);
-    this.inner = inner;
-    this.places = inner.places;
+    this.count = count;
+    this.candidates = new Int32Array(count);
+  }
+
+  get places(): ProgramValueSources {
+    return this.inner.places;
   }
 
   get evaluatedInSkipping(): number {

@@ -1,4 +1,5 @@
 /** What a set of filters needs to use and fill the column cache (`block.ts`). Each part is compiled on first use. */
+import { withExtraTime } from '../../../core/extra-time.js';
 import type { SchemaFinder } from '../../codec/schema-source.js';
 import type { FamilySchema, ProgramDeps } from '../../filter/compiled/deps.js';
 import type { InspectableProgram } from '../../filter/compiled/program.js';
@@ -38,5 +39,5 @@ export function filterColumns<Schema extends FamilySchema>(parts: CompiledParts<
 
 function once<Value>(make: () => Value): () => Value {
   let made: { readonly value: Value } | undefined;
-  return () => (made ??= { value: make() }).value;
+  return () => (made ??= { value: withExtraTime(make) }).value;
 }

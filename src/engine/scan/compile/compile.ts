@@ -3,9 +3,11 @@
  * worker thread has its own compiler.
  *
  * User input is compiled only here, in a worker. A scan runs in short tasks (slices), and each may go to any worker,
- * which finds the scan in its cache or compiles it from the same bytes. There are three steps, each with a cache:
+ * which finds the scan in its cache or compiles it from the same bytes. There are three stages, each with a cache:
  * decoding the spec and its list of filters, compiling each filter (`filter-compiler.ts`), and linking the filters into
  * one program. An "entry" is one item of that list. In a "sparse" scan, an invalid entry fails alone.
+ *
+ * A long list takes many slices to compile. So the work is written as generators, which `compilations.ts` pauses.
  *
  * Invariants: the `field` of a refusal points into the request, not just into the filter. All caches are bounded, and
  * only the cache of programs keeps a program alive.
@@ -22,14 +24,16 @@ import type { Clock } from '../../../core/clock.js';
 import { domainDigest } from '../../../core/digest.js';
 import { type Problem, Refusal } from '../../../core/error-codes.js';
 import type { Kernel } from '../../../core/kernel.js';
+import { withExtraTime } from '../../../core/extra-time.js';
 import { DECODED_SPECS_BYTES_MAX, PROGRAM_IDLE_MS, SCANS_CACHED_MAX } from '../../../core/limits/compiled-limits.js';
 import { SHARED_TOPICS_MAX } from '../../../core/limits/fetch-filter-limits.js';
 import { PAYLOAD_BYTES_MAX } from '../../../core/limits/limits.js';
 import { RecentlyUsed } from '../../../core/recently-used.js';
 import { ValueTape } from '../../../core/record/value-tape.js';
+import { finishSteps, type Steps } from '../../../core/steps.js';
 import type { CompiledFilter } from '../../filter/dialect/compiled-filter.js';
 import type { EvaluationLimits, LoweredFilter } from '../../filter/ir.js';
-import { compileProgram, type Program } from '../../filter/compiled/program.js';
+import { compileProgramInSteps, type Program } from '../../filter/compiled/program.js';
 import { TableProgram } from '../../filter/compiled/table-program.js';
 import type { RegexEngine } from '../../filter/text/regex.js';
 import { decodeFromThread } from '../../../api/msgpack.js';
@@ -37,8 +41,10 @@ import type { ResolvedPolicy, PagePolicy } from '../../../api/policy.js';
 import { createSlotReader, SlotRows } from '../count/slot-rows.js';
 import { noCounters } from '../counters.js';
 import type { FilterEntrySpec, FilterSetSpec, FilterSpec, FilterTextSpec, ScanSpec } from '../plan/spec.js';
+import { withSparsePolicy } from '../fault-policy.js';
 import { StageClock } from '../stage-clock.js';
-import type { FilterPolicy, HashSecrets, SliceCounters } from '../task.js';
+import type { FilterPolicy, HashSecrets, SliceCounters, SliceTask } from '../task.js';
+import { Compilations, type CompileCost, type CompileSteps } from './compilations.js';
 import { decodedBytes, entriesBytes, programBytes, schemaBytes } from './compiled-memory.js';
 import { checkOptions } from './entry-refusals.js';
 import {
@@ -85,8 +91,7 @@ export interface CompiledScan extends CompiledFilterSet {
 type LinkedFilters = Omit<CompiledFilterSet, 'schemas'>;
 
 /** Scans with the same filters share a program, whatever their ids, starts and sources are. */
-interface ScanProgram {
-  readonly linked: LinkedFilters;
+interface ScanProgram extends LinkedFilters {
   /** By entry. Undefined if the planner has refused the entry. */
   readonly results: readonly (CompileResult | undefined)[];
 }
@@ -95,15 +100,26 @@ interface ScanProgram {
 interface FilterList {
   readonly filters: readonly FilterEntrySpec[];
   readonly bytes: number;
+  /** The cache keys of its filters and of its program, once they are computed. */
+  keys?: { readonly ofFilters: readonly string[]; readonly ofProgram: string };
   /** Set once the list has been compiled. The map is weak, so that the entries are freed with their program. */
-  compiled?: { readonly programKey: string; readonly entries: WeakMap<ScanProgram, readonly CompiledFilterEntry[]> };
+  entries?: WeakMap<ScanProgram, readonly CompiledFilterEntry[]>;
 }
 
 interface DecodedScan extends Pick<CompiledScan, 'spec' | 'schemas'> {
   readonly list: FilterList;
 }
 
+/** PERF: finding a cached filter takes only a few times as long as a pause and its look at the clock. */
+const CACHED_FILTERS_PER_STEP = 16;
+
+/** The members of a task that say what to compile. */
+export type PackedScan = Pick<SliceTask, 'scanKey' | 'spec' | 'packedFilters'>;
+
 export class ScanCompiler {
+  readonly compilations: Compilations;
+  /** The counters of the latest `prepare`, until `compiled` reports them. */
+  private prepared: { readonly scanKey: string; readonly counters: SliceCounters } | undefined;
   private readonly clock: Clock;
   /** Holds the patterns of all of this worker's filters. */
   readonly regex: RegexEngine;
@@ -142,9 +158,36 @@ export class ScanCompiler {
     this.regex = regex;
     this.filters = new FilterCompiler(regex, new Hiding(this.limits, kernel, hashSecrets), this.limits);
     this.clock = clock;
+    this.compilations = new Compilations(clock);
     this.isIndexed = isIndexed;
     this.kernel = kernel;
     this.tape = kernel?.tape ?? new ValueTape();
+  }
+
+  /**
+   * Compiles a scan until it is done or `isSliceOver`. Returns the scan if it is done, and {@link compiled} then finds
+   * it at once. Throws like `compiled`.
+   */
+  prepare(packed: PackedScan, isSliceOver: () => boolean): CompiledScan | undefined {
+    const { scanKey } = packed;
+    const ready = this.findScan(scanKey);
+    if (ready !== undefined) return ready;
+    const counters = this.compilations.run(scanKey, (cost) => this.compileScan(packed, cost), isSliceOver);
+    if (counters === undefined) return undefined;
+    this.prepared = { scanKey, counters };
+    // If this scan has joined another scan's compilation, the program is ready, but the scan's own entries aren't.
+    return (
+      this.findScan(scanKey) ??
+      withExtraTime(() => finishSteps(this.compileScan(packed, { counters: noCounters(), bytes: 0 })))
+    );
+  }
+
+  /** Like {@link prepare}, for {@link compiledFilters}. */
+  prepareFilters(key: string, specBytes: SharedArrayBuffer, isSliceOver: () => boolean): CompiledFilterSet | undefined {
+    const known = this.programs.getFetch(key);
+    if (known !== undefined) return known;
+    this.compilations.run(key, (cost) => this.compileFetch(key, specBytes, cost), isSliceOver);
+    return this.programs.getFetch(key);
   }
 
   /**
@@ -160,44 +203,15 @@ export class ScanCompiler {
     counters: SliceCounters,
     packedFilters?: SharedArrayBuffer,
   ): CompiledScan {
-    const known = this.scans.get(scanKey);
-    const ready = known && this.findCompiled(known);
-    if (ready !== undefined) return ready;
-    const spec = known?.spec ?? (decoded(specBytes) as ScanSpec);
-    const startedAtMs = this.clock.nowMs();
-    try {
-      const scan = known ?? this.decodedScan(spec, packedFilters);
-      const found = this.findCompiled(scan);
-      if (found !== undefined) counters.filterCacheHits += found.entries.length;
-      const compiled = found ?? this.compileScan(scan, counters);
-      this.scans.set(scanKey, scan, decodedBytes(specBytes) + scan.list.bytes + schemaBytes(spec));
-      return compiled;
-    } finally {
-      counters.compileMs += this.clock.nowMs() - startedAtMs;
-    }
+    const scan = this.prepare({ scanKey, spec: specBytes, packedFilters }, never)!;
+    if (this.prepared?.scanKey === scanKey) Object.assign(counters, this.prepared.counters);
+    this.prepared = undefined;
+    return scan;
   }
 
   /** Like {@link compiled}, for the filters of a Kafka Fetch, which need no source, pages or continuation tokens. */
   compiledFilters(key: string, specBytes: SharedArrayBuffer): CompiledFilterSet {
-    const known = this.programs.getFetch(key);
-    if (known !== undefined) return known;
-    const spec = decoded(specBytes) as FilterSetSpec;
-    const schemas = this.schemaCache.seenBy(spec.schemas);
-    const resultOf = this.resultFinder(spec, schemas, noCounters());
-    const results: CompileResult[] = [];
-    const filters = filterKeysOf(spec.filters, schemas).map((filterKey, i) => {
-      const entry = spec.filters[i]!;
-      const filter = this.filters.checked(entry, (results[i] = resultOf(filterKey, entry)));
-      checkOptions(entry, filter.options);
-      return filter;
-    });
-    const { series = key } = spec;
-    this.programs.deleteFetch(this.lastFetches.get(series) ?? key);
-    this.lastFetches.set(series, key, 0);
-    return this.programs.addFetch(key, programBytes(spec, results), () => ({
-      schemas,
-      ...this.link(key, filters, schemas),
-    }));
+    return this.prepareFilters(key, specBytes, never)!;
   }
 
   /**
@@ -221,8 +235,10 @@ export class ScanCompiler {
     return { ...this.filters.runnableOf(filter, compiled, schemas), canonical: compiled.canonical };
   }
 
-  private decodedScan(sent: ScanSpec, packedFilters: SharedArrayBuffer | undefined): DecodedScan {
-    const schemas = this.schemaCache.seenBy(sent.schemas, sent.isSparse);
+  private *decodeScan({ spec: specBytes, packedFilters }: PackedScan, cost: CompileCost): Steps<DecodedScan> {
+    const sent = decoded(specBytes) as ScanSpec;
+    cost.bytes = decodedBytes(specBytes) + schemaBytes(sent);
+    const schemas = yield* this.schemaCache.seenInSteps(sent.schemas, sent.isSparse);
     // Warnings and decoders compile the spec's schemas again, and must not fail at an unusable one.
     const spec = { ...sent, schemas: sent.schemas.filter(({ id }) => !schemas.unusable.has(id)) };
     const { filtersKey, filters, isSparse, countBy } = spec;
@@ -239,34 +255,99 @@ export class ScanCompiler {
     return { spec: { ...spec, filters: list.filters }, schemas, list };
   }
 
-  /** Returns the scan if its list is compiled and its program is still cached. It does no work for each filter. */
-  private findCompiled({ spec, schemas, list: { compiled } }: DecodedScan): CompiledScan | undefined {
-    const program = compiled && this.programs.getScan(compiled.programKey);
-    const entries = program && compiled.entries.get(program);
-    return entries && { spec, schemas, entries, ...program!.linked };
+  private findScan(scanKey: string): CompiledScan | undefined {
+    const known = this.scans.get(scanKey);
+    return known && this.findCompiled(known);
   }
 
-  private compileScan({ spec, schemas, list }: DecodedScan, counters: SliceCounters): CompiledScan {
-    const keys = filterKeysOf(spec.filters, schemas);
-    const programKey = programKeyOf(spec, keys, schemas);
+  /** Returns the scan if its list is compiled and its program is still cached. It does no work for each filter. */
+  private findCompiled({ spec, schemas, list }: DecodedScan): CompiledScan | undefined {
+    const program = list.keys && this.programs.getScan(list.keys.ofProgram);
+    const entries = program && list.entries?.get(program);
+    return entries && { spec, schemas, entries, ...program };
+  }
+
+  private *compileScan(packed: PackedScan, cost: CompileCost): CompileSteps<CompiledScan> {
+    const scan = this.scans.get(packed.scanKey) ?? (yield* this.decodeScan(packed, cost));
+    const bytes = (cost.bytes = decodedBytes(packed.spec) + scan.list.bytes + schemaBytes(scan.spec));
+    let compiled = this.findCompiled(scan);
+    if (compiled !== undefined) cost.counters.filterCacheHits += compiled.entries.length;
+    else compiled = yield* unlessSingle(scan.spec, this.compileList(scan, cost));
+    this.scans.set(packed.scanKey, scan, bytes);
+    return compiled;
+  }
+
+  private *compileList({ spec, schemas, list }: DecodedScan, cost: CompileCost): CompileSteps<CompiledScan> {
+    if (list.keys === undefined) {
+      const ofFilters = yield* filterKeysOf(spec.filters, schemas);
+      list.keys = { ofFilters, ofProgram: programKeyOf(spec, ofFilters, schemas) };
+    }
+    const { ofFilters: keys, ofProgram: programKey } = list.keys;
+    const cached = this.programs.getScan(programKey);
+    // Scans that share a compilation also share what it throws, so they must agree on all that a refusal depends on.
+    if (cached === undefined) yield spec.isSparse === true ? programKey : programKey + digestChecks(spec.filters);
+    const results: (CompileResult | undefined)[] = [];
+    const entries: CompiledFilterEntry[] = [];
+    const resultOf = this.resultFinder(spec, schemas, cost);
+    for (const [i, entry] of spec.filters.entries()) {
+      const misses = cost.counters.filterCacheMisses;
+      results.push(entry.refusal === undefined ? resultOf(keys[i]!, entry, cached?.results[i]) : undefined);
+      entries.push(this.checkedEntry(entry, results[i], spec.isSparse));
+      if (cost.counters.filterCacheMisses > misses || i % CACHED_FILTERS_PER_STEP === 0) yield;
+    }
+    // The program must be in the cache when the compilation ends. It may have come or gone during a pause.
     let program = this.programs.getScan(programKey);
-    const resultOf = this.resultFinder(spec, schemas, counters);
-    const results: (CompileResult | undefined)[] = spec.filters.map(() => undefined);
-    const filterAt = (entry: FilterEntrySpec, i: number): RunnableFilter =>
-      this.filters.checked(entry, (results[i] = resultOf(keys[i]!, entry, program?.results[i])));
-    const entries = spec.isSparse === true ? sparseEntries(spec.filters, filterAt) : allEntries(spec.filters, filterAt);
     if (program === undefined) {
-      counters.programsLinked += 1;
+      cost.counters.programsLinked += 1;
       const filters = results.map((result, i) =>
         entries[i]!.refusal === undefined && result !== undefined && 'filter' in result ? result.filter : REFUSED,
       );
-      program = this.programs.addScan(programKey, keys, programBytes(spec, results), () => ({
-        results,
-        linked: this.link(programKey, filters, schemas, spec.countBy),
-      }));
+      const linking = this.link(programKey, filters, schemas, spec.countBy);
+      const bytes = (cost.bytes = programBytes(spec, results));
+      program = yield* this.programs.addScan(programKey, keys, bytes, withMembers(linking, { results }));
     }
-    list.compiled = { programKey, entries: new WeakMap([[program, entries]]) };
-    return { spec, schemas, entries, ...program.linked };
+    list.entries = new WeakMap([[program, entries]]);
+    return { spec, schemas, entries, ...program };
+  }
+
+  /** Throws the entry's refusal, unless the scan is sparse. `result` is undefined if the planner has refused the entry. */
+  private checkedEntry(
+    entry: FilterEntrySpec,
+    result: CompileResult | undefined,
+    isSparse = false,
+  ): CompiledFilterEntry {
+    try {
+      if (result === undefined) throw new Refusal(entry.refusal!);
+      const compiled = compiledEntry(entry, this.filters.checked(entry, result));
+      return isSparse ? withSparsePolicy(compiled, entry) : compiled;
+    } catch (thrown) {
+      if (!isSparse || !(thrown instanceof Refusal)) throw thrown;
+      return refusedEntry(entry, thrown.problem);
+    }
+  }
+
+  private *compileFetch(key: string, specBytes: SharedArrayBuffer, cost: CompileCost): CompileSteps<void> {
+    const spec = decoded(specBytes) as FilterSetSpec;
+    cost.bytes = decodedBytes(specBytes) + schemaBytes(spec);
+    const schemas = yield* this.schemaCache.seenInSteps(spec.schemas);
+    yield* unlessSingle(spec, this.compileFilterSet(key, spec, schemas, cost));
+  }
+
+  private *compileFilterSet(key: string, spec: FilterSetSpec, schemas: SeenSchemas, cost: CompileCost): Steps<void> {
+    const resultOf = this.resultFinder(spec, schemas, cost);
+    const results: CompileResult[] = [];
+    const filters: RunnableFilter[] = [];
+    for (const [i, filterKey] of (yield* filterKeysOf(spec.filters, schemas)).entries()) {
+      const entry = spec.filters[i]!;
+      filters.push(this.filters.checked(entry, (results[i] = resultOf(filterKey, entry))));
+      checkOptions(entry, filters[i]!.options);
+      yield;
+    }
+    const { series = key } = spec;
+    this.programs.deleteFetch(this.lastFetches.get(series) ?? key);
+    this.lastFetches.set(series, key, 0);
+    const bytes = (cost.bytes = programBytes(spec, results));
+    yield* this.programs.addFetch(key, bytes, withMembers(this.link(key, filters, schemas), { schemas }));
   }
 
   /**
@@ -276,24 +357,26 @@ export class ScanCompiler {
   private resultFinder(
     spec: FilterSetSpec,
     schemas: SeenSchemas,
-    counters: SliceCounters,
+    cost: CompileCost,
   ): (key: string, entry: FilterSpec, linked?: CompileResult) => CompileResult {
     const schemaShare = Math.ceil(schemaBytes(spec) / spec.filters.length);
     return (key, entry, linked) => {
       // The lookup also marks the filter as recently used, so it is still cached when the list gains another filter.
       const cached = this.filters.find(key, schemas);
       const known = linked ?? cached;
-      counters[known === undefined ? 'filterCacheMisses' : 'filterCacheHits'] += 1;
-      return known ?? this.filters.add(key, entry, schemas, schemaShare);
+      cost.counters[known === undefined ? 'filterCacheMisses' : 'filterCacheHits'] += 1;
+      const result = known ?? this.filters.add(key, entry, schemas, schemaShare);
+      cost.bytes += result.memory.compiledBytes;
+      return result;
     };
   }
 
-  private link(
+  private *link(
     key: string,
     filters: readonly RunnableFilter[],
     schemas: SeenSchemas,
     countBy?: FilterSetSpec['countBy'],
-  ): LinkedFilters {
+  ): Steps<LinkedFilters> {
     const stages = new StageClock(this.clock);
     const inputs = programInputs(this.regex, this.limits, this.kernel, this.tape);
     const lowered = filters.map(asJudged);
@@ -306,12 +389,12 @@ export class ScanCompiler {
     const { isIndexed, kernel } = this;
     const options = { isIndexed, isCounting: true, finder: schemas, kernel, readers: reader ? [reader] : [] };
     const program = lowered.some(({ asTable }) => asTable !== undefined)
-      ? new TableProgram(
+      ? yield* TableProgram.create(
           lowered,
-          (parts, selectable) => compileProgram(parts, timed, { ...options, selectable }),
+          (parts, selectable) => compileProgramInSteps(parts, timed, { ...options, selectable }),
           outlineOf,
         )
-      : compileProgram(lowered, timed, options);
+      : yield* compileProgramInSteps(lowered, timed, options);
     const columns = filterColumns({
       key,
       filters: lowered,
@@ -329,6 +412,7 @@ export class ScanCompiler {
     if (nowMs - this.sweptAtMs < PROGRAM_IDLE_MS) return;
     this.sweptAtMs = nowMs;
     for (const cache of [this.scans, this.lists, this.programs]) cache.dropUnused();
+    this.compilations.trim();
   }
 }
 
@@ -340,29 +424,30 @@ function programKeyOf({ filters, isSparse, countBy }: ScanSpec, keys: readonly s
   return domainDigest('winnow.filter-set', `${JSON.stringify([schemas.key, countBy, expected])}${keys.join()}`);
 }
 
-/** Returns the compiled filter of the entry with this index, or throws its `Refusal`. */
-type FilterAt = (entry: FilterEntrySpec, index: number) => RunnableFilter;
-
-/** Throws at the first refusal. */
-function allEntries(specs: readonly FilterEntrySpec[], filterAt: FilterAt): CompiledFilterEntry[] {
-  const filters = specs.map((entry, i) => {
-    if (entry.refusal !== undefined) throw new Refusal(entry.refusal);
-    return filterAt(entry, i);
-  });
-  return specs.map((entry, i) => compiledEntry(entry, filters[i]!));
+/** Digests the members of the entries that are no part of a filter's key, but decide whether and how it is refused. */
+function digestChecks(entries: readonly FilterEntrySpec[]): string {
+  const checks = entries.map((one) => [
+    one.pointer,
+    one.asText,
+    one.expectDigest,
+    one.savedOptions,
+    one.resolved,
+    one.refusal,
+  ]);
+  return domainDigest('winnow.filter-checks', JSON.stringify(checks));
 }
 
-/** Refuses entries one by one. */
-function sparseEntries(specs: readonly FilterEntrySpec[], filterAt: FilterAt): CompiledFilterEntry[] {
-  return specs.map((entry, i) => {
-    if (entry.refusal !== undefined) return refusedEntry(entry, entry.refusal);
-    try {
-      return compiledEntry(entry, filterAt(entry, i));
-    } catch (thrown) {
-      if (!(thrown instanceof Refusal)) throw thrown;
-      return refusedEntry(entry, thrown.problem);
-    }
-  });
+/** Runs the steps without a pause if the spec has just one filter. Linking one filter is too quick to be worth a slice. */
+function* unlessSingle<Result>({ filters }: FilterSetSpec, steps: CompileSteps<Result>): CompileSteps<Result> {
+  return filters.length === 1 ? finishSteps(steps) : yield* steps;
+}
+
+function* withMembers<More>(linking: Steps<LinkedFilters>, more: More): Steps<LinkedFilters & More> {
+  return { ...(yield* linking), ...more };
+}
+
+function never(): boolean {
+  return false;
 }
 
 /** Adds the policy that reply frames and pages report for a filter. Throws `conflict` if it was saved with other options. */

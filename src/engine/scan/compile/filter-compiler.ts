@@ -9,9 +9,11 @@
 import { hash } from 'node:crypto';
 import { needsSchema } from '../../../core/codecs.js';
 import { type Problem, Refusal } from '../../../core/error-codes.js';
+import { withExtraTime } from '../../../core/extra-time.js';
 import { COMPILED_FILTERS_BYTES_MAX } from '../../../core/limits/compiled-limits.js';
 import { hidesFields, tableFormOf } from '../../../core/options/filter-options.js';
 import { RecentlyUsed } from '../../../core/recently-used.js';
+import { mapInSteps, type Steps } from '../../../core/steps.js';
 import type { CompiledFilter } from '../../filter/dialect/compiled-filter.js';
 import { compileFilter } from '../../filter/dialect/dialects.js';
 import type { KnownSchemas } from '../../filter/dialect/known-schemas.js';
@@ -115,7 +117,7 @@ export class FilterCompiler {
     let compiled: CompiledFilter;
     this.hiding.checkSecret(filter);
     try {
-      compiled = this.parse(filter, schemas, seeksMistakes, latest);
+      compiled = withExtraTime(() => this.parse(filter, schemas, seeksMistakes, latest));
     } catch (thrown) {
       throw thrown instanceof Refusal ? new Refusal(inRequest(thrown.problem, filter)) : thrown;
     }
@@ -207,9 +209,9 @@ function needsAnySchema({ codec, schemaRefs }: LoweredFilter, { options }: SeenS
 const NOT_IN_KEY = new Set(['id', 'start', 'pointer', 'asText', 'expectDigest', 'savedOptions', 'resolved']);
 
 /** Returns the cache key of each filter. It covers the registry and the caller's limits on schemas, but no schema. */
-export function filterKeysOf(entries: readonly FilterSpec[], schemas: SeenSchemas): string[] {
+export function filterKeysOf(entries: readonly FilterSpec[], schemas: SeenSchemas): Steps<string[]> {
   const ofSchemas = schemas.digestOf([]);
-  return entries.map((entry) => {
+  return mapInSteps(entries, (entry) => {
     if (isUnfiltered(entry)) return 'unfiltered';
     const members: unknown[] = [ofSchemas];
     for (const name in entry) if (!NOT_IN_KEY.has(name)) members.push(name, entry[name as keyof FilterSpec]);

@@ -14,6 +14,7 @@ import {
 } from '../../../core/limits/compiled-limits.js';
 import { SHARED_TOPICS_MAX } from '../../../core/limits/fetch-filter-limits.js';
 import { RecentlyUsed } from '../../../core/recently-used.js';
+import type { Steps } from '../../../core/steps.js';
 
 /** How many of a cached program's filters are sampled. A new list that has most of them supersedes the program. */
 const SAMPLE_SIZE = 16;
@@ -49,24 +50,32 @@ export class ProgramCache<ScanProgram, FetchProgram> {
     return this.use(this.fetches.get(key));
   }
 
-  /** Makes room for `bytes`, and only then calls `link`, so that the heap needn't hold the evicted programs too. */
-  addScan(key: string, filterKeys: readonly string[], bytes: number, link: () => ScanProgram): ScanProgram {
+  /**
+   * Makes room for `bytes` before it runs `link`, so that the heap needn't hold the evicted programs too. It makes room
+   * again afterwards, because other programs may have come during a pause.
+   */
+  *addScan(key: string, filterKeys: readonly string[], bytes: number, link: Steps<ScanProgram>): Steps<ScanProgram> {
     // A program that returns after eviction is established, and doesn't supersede other programs.
     const isEstablished = this.evictedScans.has(key) || this.supersede(filterKeys);
-    const inSmallShare = [...this.scans.values()].filter((entry) => !entry.isEstablished || entry.isSuperseded);
-    this.evict(inSmallShare, Infinity, NEW_PROGRAMS_BYTES_MAX - (isEstablished ? 0 : bytes));
-    this.makeRoom(this.scans, SCANS_CACHED_MAX, bytes);
+    const makeRoom = (): void => {
+      const inSmallShare = [...this.scans.values()].filter((entry) => !entry.isEstablished || entry.isSuperseded);
+      this.evict(inSmallShare, Infinity, NEW_PROGRAMS_BYTES_MAX - (isEstablished ? 0 : bytes));
+      this.makeRoom(this.scans, SCANS_CACHED_MAX, bytes);
+    };
+    makeRoom();
     const step = Math.ceil(filterKeys.length / SAMPLE_SIZE);
     const sample = filterKeys.filter((_key, i) => i % step === 0);
-    const program = link();
+    const program = yield* link;
+    makeRoom();
     this.scans.set(key, { key, program, bytes, sample, isEstablished, isSuperseded: false, lastUse: ++this.uses });
     return program;
   }
 
   /** Like `addScan`. A round of fetches uses all programs in turn, so each is established from the start. */
-  addFetch(key: string, bytes: number, link: () => FetchProgram): FetchProgram {
+  *addFetch(key: string, bytes: number, link: Steps<FetchProgram>): Steps<FetchProgram> {
     this.makeRoom(this.fetches, SHARED_TOPICS_MAX, bytes);
-    const program = link();
+    const program = yield* link;
+    this.makeRoom(this.fetches, SHARED_TOPICS_MAX, bytes);
     const lastUse = ++this.uses;
     this.fetches.set(key, { key, program, bytes, sample: [], isEstablished: true, isSuperseded: false, lastUse });
     return program;

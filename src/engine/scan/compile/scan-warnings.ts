@@ -8,6 +8,7 @@
  * The first warning about a segment goes to every filter, since all filters read that segment's records.
  */
 import { RecentlyUsed } from '../../../core/recently-used.js';
+import type { Steps } from '../../../core/steps.js';
 import { hintWarning, withoutGuesses } from '../../../api/findings.js';
 import type { Warning } from '../../../api/warnings.js';
 import type { FilterHints } from '../hints/scan-hint.js';
@@ -16,7 +17,7 @@ import { base64Warnings } from './base64-warnings.js';
 import type { CompiledScan, ScanCompiler } from './compile.js';
 import { validateFilter } from './filter-tasks.js';
 
-/** A scan with more filters gets no warnings. Each filter is compiled once more for them, within the first slice. */
+/** A scan with more filters gets no warnings. Each filter is compiled once more for them. */
 export const WARNED_FILTERS_MAX = 8;
 
 /** Limits of a worker's cache of warnings: filters, and their total text. Polling clients resend the same filters. */
@@ -36,6 +37,14 @@ export class ScanWarnings {
 
   constructor(compiler: ScanCompiler) {
     this.compiler = compiler;
+  }
+
+  /** Puts the warnings about these filters into the cache, so that the scan's first slice needn't compile for them. */
+  *findInSteps(scan: Pick<CompiledScan, 'spec' | 'schemas'>, indexes: readonly number[]): Steps<void> {
+    for (const index of indexes) {
+      if (index !== indexes[0]) yield;
+      this.ofFilter(scan, index);
+    }
   }
 
   /** Returns each filter's policy with its warnings, and these hints, for `SliceReply.begin`. */
@@ -77,7 +86,7 @@ export class ScanWarnings {
     return known;
   }
 
-  private ofFilter({ spec, schemas }: CompiledScan, index: number): Warning[] {
+  private ofFilter({ spec, schemas }: Pick<CompiledScan, 'spec' | 'schemas'>, index: number): Warning[] {
     const filter = spec.filters[index]!;
     if (spec.filters.length > WARNED_FILTERS_MAX) return [];
     if (filter.resolved !== undefined || filter.start.at === 'continue') return [];

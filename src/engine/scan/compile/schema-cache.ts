@@ -33,6 +33,7 @@ import { SCHEMAS_CACHED_BYTES_MAX, SCHEMAS_PER_SCAN_MAX } from '../../../core/li
 import { SCHEMAS_WANTED_MAX } from '../../../core/limits/schema-limits.js';
 import type { Path } from '../../../core/record/path.js';
 import { type Reason, SCHEMA_PENDING, UNKNOWN_SCHEMA } from '../../../core/record/verdict.js';
+import { finishSteps, type Steps } from '../../../core/steps.js';
 import type { PathShape } from '../../codec/schema-shape.js';
 import type { KnownSchema } from '../../filter/dialect/known-schemas.js';
 import { RecentlyUsed } from '../../../core/recently-used.js';
@@ -178,22 +179,28 @@ export class SchemaCache {
    * goes into `unusable` instead, so that only the filters that list it are refused.
    */
   seenBy(listed: readonly BroughtSchema[], isSparse = false): SeenSchemas {
+    return finishSteps(this.seenInSteps(listed, isSparse));
+  }
+
+  /** Like {@link seenBy}, with one step for each schema. */
+  *seenInSteps(listed: readonly BroughtSchema[], isSparse = false): Steps<SeenSchemas> {
     const unusable = new Map<number, Problem>();
     const own = new Map<number, CachedSchema>();
     const byName = new Map<SchemaName, Found>();
-    listed.forEach(({ source, guid, ...spec }, index) => {
+    for (const [index, { source, guid, ...spec }] of listed.entries()) {
+      if (index > 0) yield;
       let compiled: CachedSchema | null;
       try {
         compiled = source && this.compileBrought({ ...spec, source }, `/schemas/${index}`);
       } catch (thrown) {
         if (!(thrown instanceof Refusal && isSparse && spec.isFetched === true)) throw thrown;
         unusable.set(spec.id, thrown.problem);
-        return;
+        continue;
       }
       const found = withRules(compiled ? { id: spec.id, schema: compiled.schema } : ofJson(spec), spec.encryption);
       if (compiled !== null) own.set(spec.id, compiled);
       for (const name of guid === undefined ? [spec.id] : [spec.id, guid]) byName.set(name, found);
-    });
+    }
     const specs = listed.filter(({ id }) => !unusable.has(id));
     const fetched = new Set(specs.filter(({ isFetched }) => isFetched).map(({ id }) => id));
     const local = [...own.keys()].filter((id) => !fetched.has(id));

@@ -29,7 +29,7 @@ export interface ViewFilterDeps {
   readonly fetched: FetchedSchemas | undefined;
   readonly costly: CostlyRecords;
   /** Waits for a turn on a worker. Throws the job's refusal. */
-  runPass(job: FetchJob, compileMs: number, signal: AbortSignal): Promise<FetchPassReply>;
+  runPass(job: FetchJob, signal: AbortSignal): Promise<FetchPassReply>;
 }
 
 /** Kafka's value for a leader epoch or a time that isn't known. */
@@ -112,12 +112,11 @@ export class ViewFilter implements MatchFinder, FateFinder {
   ): Promise<void> {
     const { clock, fetched, costly } = this.#deps;
     this.#planned ??= await new PlannedFilters(fetched).plan(this.#entry, clock.nowMs() + DEADLINE_MS_DEFAULT, signal);
-    const { compileMs, ...program } = this.#planned.alone;
     const { batches, at, next } = output.unjudged;
     const location = { filter: this.#planned, topic: this.#base, partition, unjudged: output.unjudged };
     const caution = costly.cautionAt(location);
     const job: FetchJob = {
-      ...program,
+      ...this.#planned.alone,
       filters: [0],
       owner: { ...owner, caution },
       sharersBytesMax: Infinity,
@@ -130,13 +129,11 @@ export class ViewFilter implements MatchFinder, FateFinder {
       aborted: batches.aborted,
       compression: 'none',
     };
-    const reply = await this.#deps
-      .runPass(job, compileMs + (topicSchemas?.compileMs ?? 0), signal)
-      .catch((thrown: unknown) => {
-        // Don't count an abort as the record's failure: the pass may still be running.
-        if (!signal.aborted) costly.noteFailure(location, caution);
-        throw thrown;
-      });
+    const reply = await this.#deps.runPass(job, signal).catch((thrown: unknown) => {
+      // Don't count an abort as the record's failure: the pass may still be running.
+      if (!signal.aborted) costly.noteFailure(location, caution);
+      throw thrown;
+    });
     output.add(reply);
     await topicSchemas?.fetch(reply.end?.wanted, {
       deadlineAtMs: clock.nowMs() + DEADLINE_MS_DEFAULT,

@@ -6,7 +6,6 @@ import { rewritesRecords } from '../../../core/options/filter-options.js';
 import { planResolvedFilter, type ResolvedEntry, tableTermsOf } from '../../../engine/scan/plan/plan-resolved.js';
 import type { FilterSetSpec, FilterSpec, SchemaSpec } from '../../../engine/scan/plan/spec.js';
 import { packedForThread } from '../../../api/msgpack.js';
-import { compileMsOf } from '../../../server/run/compile-time.js';
 import type { FetchedSchemas } from '../../../server/run/fetched-schemas.js';
 import { sharedCopyOf } from '../../../server/run/slice-driver.js';
 
@@ -16,7 +15,6 @@ export interface FetchProgram {
   /** See `FilterSetSpec`. */
   readonly series: string;
   readonly spec: SharedArrayBuffer;
-  readonly compileMs: number;
 }
 
 /** Readers whose output is identical share this object. Its identity is the key of programs, passes and results. */
@@ -43,7 +41,7 @@ export function fetchProgramOf(
   const scanKey = `fetch ${(programs += 1)}`;
   series ??= scanKey;
   const spec: FilterSetSpec = { filters: members.map(({ entry }) => entry), schemas: [...byId.values()], series };
-  return { scanKey, series, spec: sharedCopyOf(packedForThread(spec)), compileMs: compileMsOf(spec) };
+  return { scanKey, series, spec: sharedCopyOf(packedForThread(spec)) };
 }
 
 export class PlannedFilters {

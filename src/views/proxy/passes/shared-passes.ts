@@ -34,7 +34,6 @@ import type { ProgramPass, ProgramsByTopic, TopicPrograms } from './topic-progra
 export interface PlannedPass extends ProgramPass {
   readonly pass: Pass;
   readonly job: FetchJob;
-  readonly compileMs: number;
   readonly programs: TopicPrograms;
   /** Sharers must compare their batches with these. */
   readonly unjudged: Unjudged;
@@ -104,8 +103,7 @@ export class SharedPasses {
       aborted: batches.aborted,
       compression,
     };
-    const compileMs = program.compileMs + (run.met?.compileMs ?? 0);
-    return { pass, job, compileMs, filters, program: shared, programs, unjudged };
+    return { pass, job, filters, program: shared, programs, unjudged };
   }
 
   /** Takes a worker's answer to a pass, before its owner takes it. Release the results when that is done. */

@@ -24,7 +24,6 @@ export type TurnOptions = Pick<RunnerOptions, 'pool' | 'admission' | 'clock' | '
 
 export interface PlannedJob<Job> {
   readonly job: Job;
-  readonly compileMs: number;
   /** In the job's order. */
   readonly filters: readonly PlannedFilter[];
 }
@@ -98,10 +97,8 @@ export class Turns {
   ): Promise<WorkerReply<Reply>> {
     const { pool, bounds, clock } = this.#options;
     const control = this.#spareControls.pop() ?? new SharedArrayBuffer(CONTROL_CELLS * Int32Array.BYTES_PER_ELEMENT);
-    // A long compilation ends the turn, so allow for the longest one, not for their sum.
-    const compileMs = programs.reduce((most, program) => Math.max(most, program.compileMs), 0);
     const startMs = clock.nowMs();
-    const reply = await pool.run<Reply>(taskOf(control, bounds), compileMs);
+    const reply = await pool.run<Reply>(taskOf(control, bounds));
     charge(programs, 'ok' in reply ? reply.ok.spentMs : undefined, clock.nowMs() - startMs);
     // A lost worker may still write to its cells.
     if ('ok' in reply) this.#spareControls.push(control);

@@ -96,10 +96,9 @@ export class ViewPasses {
       const { topic, partition, compression, batches, from, at, cuts } = pass;
       if (before === undefined || !haveSameTerms(before, pass)) {
         const { program, numbers } = pass.program.programFor(pass.filters, this.#clock.nowMs());
-        const { scanKey, spec, compileMs } = program;
+        const { scanKey, spec } = program;
         jobs.push({
           job: { scanKey, spec, filters: numbers, topic, compression, parts: [] },
-          compileMs,
           filters: pass.filters,
         });
       }

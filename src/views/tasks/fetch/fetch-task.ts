@@ -152,6 +152,6 @@ export interface FetchPassReply {
 export interface FetchTaskReply {
   /** The worker's time for each filter of each job, in their order. */
   readonly spentMs?: Float32Array;
-  /** One for each job that the turn got to. That is at least the first. */
+  /** One for each job that the turn got to. That is at least the first, unless the turn has only compiled. */
   readonly passes: readonly (FetchPassReply | { readonly problem: Problem })[];
 }

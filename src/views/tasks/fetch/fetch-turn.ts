@@ -3,13 +3,14 @@
  * It runs one *pass* (a set of filters over one partition's batches) after another.
  *
  * Invariants:
- * - No state is carried to the next turn. That gets a new job, which starts at the next offset.
+ * - The next turn gets a new job, which starts at the next offset. Only partly compiled filters are kept for it.
  * - If one pass fails, the others still run.
  */
 import type { Clock } from '../../../core/clock.js';
 import type { Problem } from '../../../core/error-codes.js';
 import { largeRecordBytes } from '../../../core/large-record.js';
 import { SLOW_PASS_BYTES_PER_MS } from '../../../core/limits/fetch-filter-limits.js';
+import { isCompilingOver } from '../../../engine/scan/compile-first.js';
 import { CHECK_GO_ON, SliceControl } from '../../../engine/scan/control.js';
 import { problemFrom, type SliceRunner } from '../../../engine/scan/slice.js';
 import { FetchPass, type PassTurn } from './fetch-pass.js';
@@ -22,7 +23,9 @@ export function runFetchTask(runner: SliceRunner, task: FetchTask): FetchTaskRep
   const turn = new Turn(runner, task, task.jobs[0]?.owner?.workMax);
   const passes: FetchTaskReply['passes'][number][] = [];
   for (const job of task.jobs) {
-    passes.push(turn.run(job, (pass) => pass.reply()));
+    const reply = turn.run(job, (pass) => pass.reply());
+    if (reply === undefined) break;
+    passes.push(reply);
     if (turn.isOver()) break;
     turn.filtersBefore += job.filters.length;
   }
@@ -57,6 +60,7 @@ export function runViewTask(runner: SliceRunner, task: ViewTask): ViewTaskReply 
         compression,
       };
       const pass = turn.run(job, write);
+      if (pass === undefined) return writer.reply(turn.spentMs);
       if ('problem' in pass) writer.add(pass);
       // Stop after an unfinished pass: readers couldn't reach the later results yet, which would only take memory.
       const isCut = 'hasEnded' in pass && !pass.hasEnded;
@@ -76,6 +80,7 @@ class Turn implements PassTurn {
   readonly #runner: SliceRunner;
   readonly #startedAtMs: number;
   readonly #cpuMsBefore: number;
+  readonly #isCompilingOver: () => boolean;
   #workMsMax: number;
   #overdueAtMs: number;
 
@@ -92,18 +97,21 @@ class Turn implements PassTurn {
     this.spentMs = new Float32Array(jobs.reduce((sum, { filters }) => sum + filters.length, 0));
     this.#runner = runner;
     this.#startedAtMs = clock.nowMs();
+    this.#isCompilingOver = () => isCompilingOver(runner.deps, this.#startedAtMs, bounds.timeMaxMs);
     this.#cpuMsBefore = cpuMs?.() ?? 0;
     this.#workMsMax = 2 * bounds.timeMaxMs;
     this.#overdueAtMs = this.#startedAtMs + this.#workMsMax;
   }
 
-  /** Runs one pass. Its batches can be read only while `read` runs. */
-  run<Result>(job: PassJob, read: (pass: FetchPass) => Result): Result | { readonly problem: Problem } {
+  /** Runs one pass. Its batches can be read only while `read` runs. Undefined if the turn ended in compiling. */
+  run<Result>(job: PassJob, read: (pass: FetchPass) => Result): Result | { readonly problem: Problem } | undefined {
     const { compiler, cursor, deps } = this.#runner;
     const startMs = this.clock.nowMs();
     try {
       compiler.schemaCache.learn(job.answers);
-      const pass = new FetchPass(job, compiler, compiler.compiledFilters(job.scanKey, job.spec), cursor, this);
+      const filters = compiler.prepareFilters(job.scanKey, job.spec, this.#isCompilingOver);
+      if (filters === undefined) return undefined;
+      const pass = new FetchPass(job, compiler, filters, cursor, this);
       pass.run();
       const result = read(pass);
       pass.shareTime(this.clock.nowMs() - startMs, this.spentMs, this.filtersBefore);

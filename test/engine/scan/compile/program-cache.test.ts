@@ -1,10 +1,16 @@
 /** Programs that are in use stay linked, and the earlier versions of a list don't fill the worker. */
 import { expect, it } from 'vitest';
 import { NEW_PROGRAMS_BYTES_MAX, PROGRAMS_BYTES_MAX } from '../../../../src/core/limits/compiled-limits.js';
+import { finishSteps, type Steps } from '../../../../src/core/steps.js';
 import { ProgramCache } from '../../../../src/engine/scan/compile/program-cache.js';
 
 /** Two such programs exceed the share of new programs. */
 const LARGE = 0.6 * NEW_PROGRAMS_BYTES_MAX;
+
+function* linking(program: string): Steps<string> {
+  yield;
+  return program;
+}
 
 function newCache() {
   const cache = new ProgramCache<string, string>();
@@ -13,7 +19,7 @@ function newCache() {
   function scan(broker: string, version = 0, bytes = LARGE): void {
     const key = broker + version;
     const filters = Array.from({ length: 100 + version }, (_, n) => `${broker} ${n}`);
-    if (cache.getScan(key) === undefined) linked.push(cache.addScan(key, filters, bytes, () => key));
+    if (cache.getScan(key) === undefined) linked.push(finishSteps(cache.addScan(key, filters, bytes, linking(key))));
   }
   return { cache, linked, scan, kept: () => [...new Set(linked)].filter((key) => cache.getScan(key) !== undefined) };
 }
@@ -42,7 +48,7 @@ it('earlier versions of an established list stay within the share of new program
 it('scans and the Kafka proxy share one total', () => {
   const { cache, scan, kept } = newCache();
   scan('a');
-  cache.addFetch('fetch', PROGRAMS_BYTES_MAX - LARGE / 2, () => 'fetch');
+  finishSteps(cache.addFetch('fetch', PROGRAMS_BYTES_MAX - LARGE / 2, linking('fetch')));
   expect(kept()).toEqual([]);
   scan('a');
   expect(cache.getFetch('fetch')).toBeUndefined();

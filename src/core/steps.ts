@@ -1,0 +1,30 @@
+/**
+ * Work that can be paused, written as a generator that yields between its steps. Compiling a list of filters is such
+ * work: a worker pauses it at the end of a slice, and a caller that has the thread to itself runs it in one go.
+ */
+
+export type Steps<Result> = Generator<undefined, Result, undefined>;
+
+/** Runs all steps without a pause. */
+export function finishSteps<Result>(steps: Iterator<unknown, Result, undefined>): Result {
+  for (;;) {
+    const step = steps.next();
+    if (step.done === true) return step.value;
+  }
+}
+
+/** PERF: a pause and its look at the clock cost about as much as a cheap item, so a step has this many items. */
+const ITEMS_PER_STEP = 16;
+
+/** Like `items.map(make)`, for a `make` that takes well under a millisecond. */
+export function* mapInSteps<Item, Made>(
+  items: readonly Item[],
+  make: (item: Item, index: number) => Made,
+): Steps<Made[]> {
+  const made: Made[] = [];
+  for (let index = 0; index < items.length; index++) {
+    made.push(make(items[index]!, index));
+    if (made.length % ITEMS_PER_STEP === 0) yield;
+  }
+  return made;
+}
