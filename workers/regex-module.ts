@@ -7,12 +7,13 @@
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
+import { patchRegexBinary } from './regex-patch.js';
 
 /**
- * Compiles about 1 MiB synchronously, which can take tens of milliseconds, so call it only once. Throws if the
+ * Patches and compiles about 1 MiB synchronously, which can take tens of milliseconds, so call it only once. Throws if the
  * package is missing or its file is damaged.
  */
 export function loadRegexModule(): WebAssembly.Module {
   const entry = createRequire(import.meta.url).resolve('rregex');
-  return new WebAssembly.Module(readFileSync(join(dirname(entry), 'rregex.wasm')));
+  return new WebAssembly.Module(patchRegexBinary(readFileSync(join(dirname(entry), 'rregex.wasm'))));
 }

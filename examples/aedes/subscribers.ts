@@ -68,13 +68,14 @@ export class Subscribers {
     const verdicts = records.map((): Verdict => ({ selectedBy: new Set(), leftOut: new Map() }));
     // The loop also reaches the lists that it adds.
     for (const [index, list] of this.#lists.entries()) {
-      const moveOn = (one: Subscriber): unknown => list.delete(one) && (this.#lists[index + 1] ??= new Set()).add(one);
       let bytes = 0;
       for (const [place, one] of [...list].entries()) {
         bytes += Buffer.byteLength(JSON.stringify(one.filter)) + 100;
-        if (place >= LIST_FILTERS_MAX || bytes > LIST_BYTES_MAX) moveOn(one);
+        if (place < LIST_FILTERS_MAX && bytes <= LIST_BYTES_MAX) continue;
+        list.delete(one);
+        (this.#lists[index + 1] ??= new Set()).add(one);
       }
-      await this.#judgeList([...list].filter(isAsked), records, verdicts, moveOn);
+      await this.#judgeList([...list].filter(isAsked), records, verdicts);
     }
     return verdicts;
   }
@@ -83,7 +84,6 @@ export class Subscribers {
     list: readonly Subscriber[],
     records: readonly ListedRecord[],
     verdicts: readonly Verdict[],
-    moveOn: (one: Subscriber) => void,
   ): Promise<void> {
     if (list.length === 0 || records.length === 0) return;
     let result: SparseScanResult;
@@ -104,14 +104,12 @@ export class Subscribers {
       const hints = result.hints.get(one.id);
       if (hints !== undefined) one.warn(hints);
       const problem = result.refused.get(one.id);
-      // A scan takes only 64 regex patterns, so a filter that is refused beside others gets another chance.
-      if (problem !== undefined && result.refused.size < list.length) moveOn(one);
-      else if (problem !== undefined) one.fail(new Error(problem.detail));
+      if (problem !== undefined) one.fail(new Error(problem.detail));
       const stopped = result.stopped.get(one.id);
       if (stopped === undefined) continue;
       // A filter that used up a budget goes on alone, as long as it gets further.
       const rest = records.filter(({ offset }) => Number(offset) >= (stopped.next_scan_offset ?? 0));
-      if (rest.length < records.length) await this.#judgeList([one], rest, verdicts, moveOn);
+      if (rest.length < records.length) await this.#judgeList([one], rest, verdicts);
       else one.fail(new Error(`The filter stopped at a message: ${stopped.stop}.`));
     }
   }

@@ -12,7 +12,8 @@
  * - `has` costs the size of its key.
  * - `in` over a list costs the size of each text in it that it compares with a text.
  * - `json` costs `JSON_BYTE_WORK` for each byte of its text.
- * - `matches` costs `PATTERN_CALL_WORK` and `patternWork` (filter/term-work.ts).
+ * - `matches` costs `PATTERN_CALL_WORK` and `patternWork` (filter/term-work.ts). A long search is also charged to
+ *   `RECORD_WORK_MAX` (`regex-limits.ts`).
  * - With a pattern from the record, it costs what `filter/text/computed-pattern.ts` spends instead of `patternWork`.
  * - Each value that is put into a list or an object costs `HOLD_WORK`. Unless `filter` keeps it, it also costs its size
  *   with all keys and values in it. So nothing that a term makes is larger than the work that it took.
@@ -73,11 +74,16 @@ export const HEADER_MAP_ENTRIES_MAX = 2 ** 16;
 export const COPY_WORK_FACTOR = 8;
 
 /**
- * The work of all `expression` leaves of one filter on one record, which can't be interrupted. The engine needs about a
- * second for it at worst, half of `slice.kill_after`. The leaves get equal shares, so that leaving one out changes no
- * other's verdict.
+ * The sum of the bounds of a filter's `expression` leaves and searches. They get equal shares, so that the bound of each
+ * is known before it runs.
  */
 export const FILTER_WORK_MAX = 4 * EXPRESSION_WORK_MAX;
+
+/**
+ * The work that all `expression` leaves and regexes of one filter may do together on one record, which can't be
+ * interrupted (`filter/work-budget.ts`). That takes 0.3 s in a plain loop, and 0.7 s in the slowest functions.
+ */
+export const RECORD_WORK_MAX = 2 * EXPRESSION_WORK_MAX;
 
 /** For each byte that a compressed payload, key or field decompresses to. */
 export const UNPACKED_BYTE_WORK = 4;
@@ -94,10 +100,7 @@ export const QUICK_WORK_MAX = 2 ** 15;
 /** The nesting of the JSON that `json(text)` reads. It bounds the recursion of the decoder and of equality. */
 export const EMBEDDED_JSON_DEPTH_MAX = 64;
 
-/**
- * `matches` uses up the work budget after this many texts of the longest length that its regex allows. Inside `exists`
- * it thus takes no longer than the regexes of a filter in the `laser` dialect can.
- */
+/** `matches` uses up a leaf's work after this many texts of the longest length that its regex allows. */
 export const PATTERN_SEARCHES_MAX = 4;
 
 /** A longer text is no integer and no duration. Both have 64 bits, and reading big integers is slower than linear. */
@@ -115,7 +118,7 @@ export const CEL_LIMITS = {
   nodes_max: 1024,
   /** The items of one list or map. So many ids of a dozen characters fill the canonical text. */
   in_items_max: 1024,
-  /** Loops, such as `exists`, and maps of all headers. So many can each test 100,000 elements within `FILTER_WORK_MAX`. */
+  /** Loops, such as `exists`, and maps of all headers. So many can each test 50,000 elements within `RECORD_WORK_MAX`. */
   loops_max: 16,
 } as const;
 

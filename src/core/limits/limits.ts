@@ -47,16 +47,12 @@ export const DEPTH_MAX = 64;
 export const DEPTH_CEILING = 127;
 
 /**
- * The most work of one `regex` match, which can't be interrupted: bytes of text times the pattern's steps per byte.
- * Most matches take a few nanoseconds a byte. If a text keeps all automaton states active, a step takes about 15 ns, so
- * this is one second, half of `slice.kill_after`. A pattern of up to 64 steps reads 1 MiB.
+ * Bounds the text of one `regex` match: its bytes times the pattern's steps per byte. A pattern of up to 64 steps reads
+ * 1 MiB, and none reads over 13 MiB. The time of a match is bounded by the filter's work budget (`regex-limits.ts`).
  */
 export const REGEX_WORK_MAX = 64 * MIB;
 
-/**
- * Every `regex` reads this much text, whatever its size. `[ab]*a[ab]{3600}c` then takes two seconds on a text of a and
- * b, and `slice.kill_after` ends the match.
- */
+/** Every `regex` reads this much text, whatever its size. Capabilities and pages report it, and guards check it. */
 export const REGEX_SUBJECT_BYTES_FLOOR = 64 * KIB;
 
 /**
@@ -302,8 +298,8 @@ export const EXAMPLE_OFFSETS_MAX = 10;
 
 /**
  * Filter evaluations between two checks of the clock, even within one record. A simple test takes well under a
- * microsecond; closing a page or running a regex over 64 KiB takes about 100. So 64 evaluations take under 7 ms, and
- * 4,096 filters can't stretch a 10 ms slice to the 2 s at which it is killed. On a larger record, each one is checked.
+ * microsecond, and closing a page about 100. So 64 evaluations take under 7 ms, and 4,096 filters can't stretch a 10 ms
+ * slice to the 2 s at which it is killed. A large record or much work counts as several evaluations.
  */
 export const EVALUATIONS_BETWEEN_CHECKS = 64;
 

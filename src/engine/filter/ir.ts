@@ -331,6 +331,8 @@ export function mayBeBinaryId(reason: Reason, bytes: Uint8Array, start: number, 
 export interface EvaluationLimits {
   readonly maxPayloadBytes: number;
   readonly maxDepth?: number;
+  /** A smaller work budget for the reference evaluator, where it only gives advice. */
+  readonly workMax?: number;
 }
 
 /** Combines the caller's limits with the filter's own. */

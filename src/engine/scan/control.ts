@@ -10,7 +10,7 @@ import type { Clock } from '../../core/clock.js';
 import { QUICK_WORK_MAX, UNPACKED_BYTE_WORK } from '../../core/limits/expression-limits.js';
 import type { FrameTable } from '../../core/kernel.js';
 import { reportRecordSize } from '../../core/large-record.js';
-import { EVALUATIONS_BETWEEN_CHECKS, REGEX_SUBJECT_BYTES_FLOOR } from '../../core/limits/limits.js';
+import { EVALUATIONS_BETWEEN_CHECKS } from '../../core/limits/limits.js';
 import { MARK_RULED_OUT } from '../../core/record/record-marks.js';
 import { unpackedSoFar } from '../segment/compressed-payload.js';
 import { CONTROL_CANCEL, type SliceBounds } from './task.js';
@@ -86,6 +86,8 @@ export class SliceControl {
   private readonly isInBatch: () => boolean;
   private readonly workMax: number;
   private unpackedBefore = unpackedSoFar();
+  /** The value of `records` at the last record for which an evaluation decompressed something. */
+  private unpackedAtRecords = -1;
   private readonly timeMaxMs: number;
   private readonly recordsBetweenChecks: number;
   private hasMoved = false;
@@ -144,14 +146,14 @@ export class SliceControl {
   }
 
   /**
-   * Counts one evaluation. Checks the time at once if the evaluation may have been slow: the record was large,
-   * expressions did much `work`, or something was decompressed.
+   * Counts one evaluation, and one more for each KiB of the record. Checks the time at once if the evaluation may have
+   * been slow: expressions or regexes did much `work`, or a part of the record was decompressed.
    */
   countEvaluationOn(frameBytes: number, work = 0): void {
-    const isSlow =
-      frameBytes > REGEX_SUBJECT_BYTES_FLOOR || work > QUICK_WORK_MAX || unpackedSoFar() > this.unpackedBefore;
+    if (unpackedSoFar() > this.unpackedBefore) this.unpackedAtRecords = this.records;
+    const isSlow = work > QUICK_WORK_MAX || this.unpackedAtRecords === this.records;
     this.addWork(work);
-    this.countEvaluations(isSlow ? EVALUATIONS_BETWEEN_CHECKS : 1);
+    this.countEvaluations(isSlow ? EVALUATIONS_BETWEEN_CHECKS : 1 + (frameBytes >> 10));
   }
 
   /** Adds `work`, plus the work for the bytes decompressed since the last call. Ends the slice at `workMax`. */

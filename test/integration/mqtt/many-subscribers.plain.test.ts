@@ -47,7 +47,6 @@ function createFilter(number: number): { text: string; selects: (message: Messag
       return { text: `record.key.startsWith("orders/${tenant}/")`, selects: (message) => message.tenant === tenant };
     case 1:
     case 2:
-      // These are 200 different patterns, which need four scans.
       return { text: `name.matches("^[st]${tenant}(x${number})?$")`, selects: isTenants };
     case 3:
       return {

@@ -449,7 +449,13 @@ export class SampledRecord {
       if (key?.name && !key.decoded.ok) throw new Fault(key.decoded.reason);
       return found.subject;
     });
-    return valueOfTerm({ ...leaf, workMax: HINT_WORK_MAX / rounds }, this.regex, inputs, variables);
+    return valueOfTerm(
+      { ...leaf, workMax: HINT_WORK_MAX / rounds },
+      this.regex,
+      inputs,
+      variables,
+      this.reading.budget,
+    );
   }
 }
 

@@ -19,6 +19,7 @@
  * cost too much. It allocates nothing per record.
  */
 import type { FrameTable } from '../../../core/kernel.js';
+import { QUICK_WORK_MAX } from '../../../core/limits/expression-limits.js';
 import { EVALUATIONS_BETWEEN_CHECKS } from '../../../core/limits/limits.js';
 import type { Slots } from '../../../core/record/slots.js';
 import { NO_REASON } from '../../../core/record/verdict.js';
@@ -50,6 +51,9 @@ export type RejectsByHeaders = (filter: number, bytes: Uint8Array) => boolean;
  * The most filters that `skipRejected` evaluates per record and header. If there are more, it leaves them to `select`.
  */
 const FILTERS_AHEAD_MAX = 4;
+
+/** `skipRejected` evaluates no filter on a larger header block, because the clock isn't read in between. */
+const AHEAD_HEADER_BYTES_MAX = 1024;
 
 export class EqualityIndex {
   /** After `select`: the filters to evaluate, in no particular order. */
@@ -117,10 +121,10 @@ export class EqualityIndex {
    */
   skipRejected(frames: FrameTable, bytes: Uint8Array, from: number, end: number): number {
     const { headers } = this;
-    this.evaluations = 0;
+    this.evaluations = this.record.work = 0;
     if (headers.readRows === undefined) return from;
     const { slots } = headers;
-    const { headerReasons } = frames;
+    const { headerReasons, frameEnds, payloadEnds } = frames;
     const branches = this.root.headers;
     let row = from;
     while (row < end) {
@@ -128,9 +132,10 @@ export class EqualityIndex {
       for (let { base } = slots; row < past; row++, base += slots.count) {
         if (headerReasons[row] !== NO_REASON || this.evaluations >= EVALUATIONS_BETWEEN_CHECKS) return row;
         const evaluations = this.evaluations;
+        const headerBytes = frameEnds[row]! - payloadEnds[row]!;
         for (let at = 0; at < branches.length; at++) {
           const branch = branches[at]!;
-          if (branch.active === 0 || this.rejectsAll(branch, bytes, slots, base)) continue;
+          if (branch.active === 0 || this.rejectsAll(branch, bytes, slots, base, headerBytes)) continue;
           this.evaluations = evaluations;
           return row;
         }
@@ -142,7 +147,7 @@ export class EqualityIndex {
   /**
    * Returns true if all filters of the branch reject, with NO_REASON, the record whose header slots start at `base`.
    */
-  private rejectsAll(branch: Branch, bytes: Uint8Array, slots: Slots, base: number): boolean {
+  private rejectsAll(branch: Branch, bytes: Uint8Array, slots: Slots, base: number, headerBytes: number): boolean {
     const found = branch.table.find(bytes, slots, base + branch.slot, this.record.headerTexts.walker);
     if (found === ABSENT) return true;
     if (found === UNKNOWN_VALUE) return false;
@@ -152,7 +157,8 @@ export class EqualityIndex {
     for (let at = 0; at < filters.length; at++) {
       const filter = filters[at]!;
       if (this.isActive[filter] === 0) continue;
-      if (!this.rejects(filter, bytes)) return false;
+      const isClockDue = this.evaluations >= EVALUATIONS_BETWEEN_CHECKS || this.record.work > QUICK_WORK_MAX;
+      if (isClockDue || headerBytes > AHEAD_HEADER_BYTES_MAX || !this.rejects(filter, bytes)) return false;
       this.evaluations += 1;
     }
     return true;

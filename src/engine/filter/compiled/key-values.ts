@@ -94,7 +94,7 @@ export function keyValues<Schema extends FamilySchema>(
     reader = ofUnpacked ??= keyReader(paths, limits, { ...setting, record: emptyRecord(deps.portable, keySlots) });
     reader.record.begin((key.unpacked = bytes), 0, 0, 0, 0, 0, undefined);
     const reason = withinSmallHeap(bytes.length, () => reader.read(0, bytes.length)) ?? TOO_LARGE;
-    record.needsGuards ||= reader.record.needsGuards;
+    if (reader.record.needsGuards) record.requireGuards();
     return faultOf(reason);
   };
   let serial = 0;

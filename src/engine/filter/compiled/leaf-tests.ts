@@ -75,12 +75,12 @@ export function textTest(
   regex: RegexEngine,
   readTyped?: TypedReader,
 ): Test {
-  const matcher = compileText(leaf.kind, leaf.pattern, leaf.caseInsensitive, regex);
+  const matcher = compileText(leaf.kind, leaf.pattern, leaf.caseInsensitive, regex, true);
   const { record, slots, texts } = source;
   const { kinds } = slots;
   const { undecided } = leaf;
   const search = (bytes: Uint8Array, start: number, end: number): TestResult => {
-    const answer = matcher.match(bytes, start, end);
+    const answer = matcher.match(bytes, start, end, record);
     if (answer !== TEXT_TOO_LARGE) return answer === TEXT_YES ? MATCH : NO_MATCH;
     record.fault = TOO_LARGE;
     return FAULTED;

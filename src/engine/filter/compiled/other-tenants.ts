@@ -4,7 +4,6 @@
  *
  * Invariant: without proof, the record stays a fault. Binary data may contain the tenant, and only lack its schema.
  */
-import { FILTER_WORK_MAX } from '../../../core/limits/expression-limits.js';
 import { MARK_KEY_LAST } from '../../../core/record/record-marks.js';
 import { MATCH } from '../../../core/record/truth.js';
 import { FOREIGN_CODEC, isDataFault, MALFORMED, type Reason, SCHEMA_PENDING } from '../../../core/record/verdict.js';
@@ -36,6 +35,7 @@ export function lacksTenantTest(
   const decodesKey = sourcesOf(condition).some(({ from }) => from === 'key');
   return (fault) => {
     if (!isDataFault(fault) || fault === SCHEMA_PENDING || (decodesKey && keyMayNeedSchema(parts))) return false;
+    record.refill();
     const truth = test();
     if (record.needsGuards) return false;
     if (truth !== FAULTED) return truth !== MATCH;
@@ -67,7 +67,7 @@ function keyMayNeedSchema({ record: { marks, bytes, headersStart, headersEnd }, 
 function isTextWithout(tenant: string, record: ProgramRecord): boolean {
   const { bytes, payloadStart: start, payloadEnd: end } = record;
   if (end - start > TEXT_BYTES_MAX) return false;
-  record.work = Math.min(record.work + end - start, FILTER_WORK_MAX);
+  record.countWork(end - start);
   if (!isUtf8(bytes, start, end)) return false;
   const text = Buffer.from(bytes.buffer, bytes.byteOffset + start, end - start).toString();
   const escape = /["\\/\p{Control}]/u.test(tenant) ? '\\' : '\\u';

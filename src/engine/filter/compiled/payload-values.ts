@@ -157,7 +157,7 @@ export class PayloadValues {
     if (schema !== NO_SCHEMA) (walker as Partial<SchemaWalker>).chooseSchema?.(schema);
     const reason = walker.walk(record.bytes, walk.start, walk.end);
     if (reason !== NO_REASON) return reason;
-    if (schema !== NO_SCHEMA && walker.packed !== undefined) record.needsGuards = true;
+    if (schema !== NO_SCHEMA && walker.packed !== undefined) record.requireGuards();
     this.serial = record.serial;
     if (walk !== this.currentWalk) {
       this.currentWalk = walk;

@@ -145,7 +145,7 @@ export function payloadSources<Schema extends FamilySchema>(
               : named.read(start, end);
           if (mayBeCompressed(reader, reason) && compressionOf(record.bytes, start, end) !== undefined) {
             compressedSerial = record.serial;
-            record.needsGuards = true;
+            record.requireGuards();
           }
           return reason;
         };

@@ -109,7 +109,7 @@ export interface Program {
    * even if it has a fault. The fault is then given as the reason.
    */
   evaluate(i: number): Outcome;
-  /** The work of the expressions in the last evaluation (`core/limits/expression-limits.ts`). */
+  /** The work of the expressions and regexes in the last evaluation (`core/limits/expression-limits.ts`). */
   readonly work: number;
   /** Sets whether `select` considers filter `i`. All filters start inactive. */
   setActive(i: number, isActive: boolean): void;
@@ -359,6 +359,7 @@ class RunnableFilter {
   rejectsByHeaders(record: ProgramRecord, bytes: Uint8Array): boolean {
     if (!this.isQuickOnHeaders) return false;
     record.bytes = bytes;
+    record.refillForQuickTest();
     return this.test() === NO_MATCH;
   }
 
@@ -370,6 +371,7 @@ class RunnableFilter {
         return this.toFaultOutcome(record.fault);
       default:
         if (truth !== UNKNOWN || !record.mismatch) return outcome(REJECTED, NO_REASON);
+        record.refill();
         return this.requirement === null || this.requirement() === MATCH
           ? this.mismatchOutcome
           : outcome(REJECTED, NO_REASON);
@@ -552,6 +554,7 @@ class FilterProgram implements InspectableProgram {
     const { record } = this;
     record.mismatch = false;
     record.work = 0;
+    record.refillForQuickTest();
     const truth = this.filterAt(i).test();
     return record.mismatch ? FAULTED : truth;
   }
@@ -567,6 +570,7 @@ class FilterProgram implements InspectableProgram {
       if (!record.isContentTypeJudged()) return MALFORMED_BLOCK;
     }
     record.mismatch = false;
+    record.refill();
     // `test` itself may set `needsGuards` while it reads the record, so the flag is checked again afterwards.
     const truth: TestResult = record.needsGuards ? FAULTED : filter.test();
     if (record.needsGuards) return this.evaluateGuarded(i);
@@ -578,6 +582,7 @@ class FilterProgram implements InspectableProgram {
     const filter = this.filterAt(i);
     const { record } = this;
     record.mismatch = record.dependsOnPacked = false;
+    record.refill();
     const stored = filter.toGuardedOutcome(filter.guarded(), record);
     const isCompressed = filter.payload?.isCompressed() === true;
     const unpacked = isCompressed ? this.unpacked?.evaluate(i) : undefined;

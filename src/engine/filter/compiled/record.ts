@@ -21,6 +21,7 @@ const HEADERS_KEY = { unescaped: new TextEncoder().encode('headers'), unescape: 
 
 /** Codes in the content type header `agdx.ct` that name a codec run 0…8 (docs/contract/codecs.md §1). */
 const CONTENT_TYPE_CODE_MAX = 8;
+import { WorkBudget } from '../work-budget.js';
 
 /** Where and when a record was logged. The time is in microseconds, and 0 if the log has none. A `Frame` fits. */
 export interface LogEntry {
@@ -36,7 +37,8 @@ const UNREAD = 0;
 const READ = 1;
 const BROKEN = 2;
 
-export class ProgramRecord {
+/** The current record, and the work budget of the filter that is being evaluated on it. */
+export class ProgramRecord extends WorkBudget {
   bytes: Uint8Array = new Uint8Array(0);
   payloadStart = 0;
   payloadEnd = 0;
@@ -44,8 +46,6 @@ export class ProgramRecord {
   mismatch = false;
   /** Like `mismatch`, for a leaf that is unknown because a value, such as a Protobuf `Any`, couldn't be unpacked. */
   dependsOnPacked = false;
-  /** The work of expressions since a caller set it to 0. It stops at `FILTER_WORK_MAX`, so it stays a small integer. */
-  work = 0;
   /** Why the last test or `SlotSource.load` failed. */
   fault: Reason = NO_REASON;
   /** The codec code in the last `agdx.ct` header, or −1 if there is none. */
@@ -87,6 +87,7 @@ export class ProgramRecord {
    * filter reads whole header blocks.
    */
   constructor(headers: HeaderReader, contentTypeSlot: number, schemaIdSlot: number, isReadWhole: boolean) {
+    super();
     this.headers = headers;
     this.headerSlots = headers.slots;
     this.contentTypeSlot = contentTypeSlot;
@@ -119,6 +120,12 @@ export class ProgramRecord {
     this.needsGuards = false;
     this.allState = UNREAD;
     this.contentTypeState = UNREAD;
+  }
+
+  /** Sets `needsGuards`. A running evaluation will be repeated with guards, so it loses its budget and ends soon. */
+  requireGuards(): void {
+    if (!this.needsGuards) this.workLeft = 0;
+    this.needsGuards = true;
   }
 
   /** Reads all headers on the first call. Returns false if the block is malformed. */

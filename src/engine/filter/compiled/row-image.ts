@@ -21,6 +21,7 @@ import {
   readsPayload,
   type TextLeaf,
 } from '../ir.js';
+import { quickSubjectBytesOf } from '../text/pattern-bound.js';
 import { findRequiredLiterals } from '../text/pattern-literals.js';
 import { type Equality, equalitiesOf, equalityOf, literalKey } from './equality.js';
 import type { Payload } from './payloads.js';
@@ -113,6 +114,9 @@ export function mayFault(predicate: Predicate): boolean {
   return found;
 }
 
+/** The kernel leaves `containsWords` undecided for a longer string. */
+const TESTED_TEXT_BYTES_MAX = 256;
+
 class ImageWriter {
   readonly filterGroups: FilterGroup[] = [];
   /** The words of each filter, by its index in the program. */
@@ -178,6 +182,7 @@ class ImageWriter {
   private regexWords(leaf: TextLeaf, payload: Payload): number[] {
     const slot = findSlot(leaf, payload);
     if (slot === undefined) return [NODE_MAY_FAULT];
+    if (quickSubjectBytesOf(leaf.pattern) < TESTED_TEXT_BYTES_MAX) return [NODE_MAY_FAULT];
     const choices = findRequiredLiterals(leaf.pattern, leaf.caseInsensitive);
     const conditions = choices.map((texts) => this.conditionWord(containsWords(texts, slot)));
     return choices.length === 0

@@ -252,7 +252,7 @@ export class SchemaReading<Schema extends FamilySchema = FamilySchema, Reader = 
 
   private noteEncrypted(encrypted: EncryptedFields | null): void {
     this.encrypted = encrypted;
-    if (encrypted !== null) this.parts.record.needsGuards = true;
+    if (encrypted !== null) this.parts.record.requireGuards();
   }
 
   /** Reads a record with the schema id header `agdx.sid`. A registry prefix is tried only if that schema fails. */

@@ -7,7 +7,7 @@
 import { QUICK_WORK_MAX, UNPACKED_BYTE_WORK } from '../../../core/limits/expression-limits.js';
 import type { LoweredFilter } from '../ir.js';
 import type { ExpressionLeaf } from '../term.js';
-import { subjectBytesMaxOf } from '../text/pattern-bound.js';
+import { quickSubjectBytesOf } from '../text/pattern-bound.js';
 import type { CompiledRegex } from '../text/regex.js';
 import type { Hazard } from './equality.js';
 import { expressionTest, type ProgramParts, type ValueTest } from './expression/expression-test.js';
@@ -19,25 +19,26 @@ export function hazardTest(filter: LoweredFilter, leaf: Hazard, parts: ProgramPa
   if (leaf.node === 'expression') return quickTest(filter, leaf, parts);
   const [source, slot] = parts.slotFor(filter, leaf.source);
   if (leaf.node === 'constant') return constantTest(source, leaf);
-  // A regex faults only on the length of its text, so nothing is searched.
+  // A regex can't fault on a short text, so nothing is searched.
   const compile = (): CompiledRegex => ({ search: () => false });
-  const { subjectBytesMax = subjectBytesMaxOf(leaf.pattern) } = parts.deps.regex;
+  const { subjectBytesMax = quickSubjectBytesOf(leaf.pattern) } = parts.deps.regex;
   const regex = { subjectBytesMax, compile, compileBriefly: compile };
   return textTest(source, slot, leaf, regex, parts.typedOf(filter, leaf.source));
 }
 
-/** Like `expressionTest`, but with a work budget of at most `QUICK_WORK_MAX`. */
+/** Like `expressionTest`, but with the budget of a quick test. */
 export function quickTest(filter: LoweredFilter, leaf: ExpressionLeaf, parts: ProgramParts, then?: ValueTest): Test {
   const { record } = parts;
   const { inputs } = leaf;
   // `search` has a separate work budget and may decompress values, so it is never quick.
   if (inputs.some(({ from }) => from === 'search')) return () => FAULTED;
-  const test = expressionTest(filter, { ...leaf, workMax: Math.min(leaf.workMax, QUICK_WORK_MAX) }, parts, then);
+  const test = expressionTest(filter, leaf, parts, then);
   const key = inputs.some(({ from }) => from === 'key') ? parts.keyOf(filter) : null;
   // `skipRejected` doesn't tell the program a record's offset and time.
   const needsEntry = inputs.some((input) => input.from === 'record' && ['offset', 'time'].includes(input.field));
   return () => {
     if (record.work > QUICK_WORK_MAX || (needsEntry && record.entry === undefined)) return FAULTED;
+    record.refillForQuickTest();
     const truth = test();
     return (key?.unpacked?.length ?? 0) * UNPACKED_BYTE_WORK > QUICK_WORK_MAX ? FAULTED : truth;
   };

@@ -5,7 +5,6 @@
  * don't decompress still see the stored bytes, and records that aren't compressed pay nothing.
  */
 import { releaseIfLarge } from '../../../core/large-record.js';
-import { FILTER_WORK_MAX } from '../../../core/limits/expression-limits.js';
 import {
   FAULT,
   isDataFault,
@@ -49,7 +48,7 @@ export class UnpackedRecords<Schema extends FamilySchema = FamilySchema> {
     if (this.serial !== record.serial) this.begin();
     if (!this.isUnpacked) return undefined;
     const result = this.program!.evaluate(filter);
-    record.work = Math.min(record.work + this.program!.work, FILTER_WORK_MAX);
+    record.countWork(this.program!.work);
     const reason = reasonOf(result);
     const isUndecoded = isDataFault(reason) && reason !== SCHEMA_PENDING && reason !== TOO_LARGE;
     return verdictOf(result) === FAULT && isUndecoded ? undefined : result;

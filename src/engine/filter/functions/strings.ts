@@ -23,10 +23,9 @@ const LETTER_WORK = 8;
 const UPPER_ASCII = SAME_BYTES.map((byte) => (byte >= 0x61 && byte <= 0x7a ? byte - 0x20 : byte));
 
 /** Unicode's White_Space. JavaScript's `trim` also takes U+FEFF, and leaves U+0085. */
-const SPACES =
-  '\t\n\v\f\r \x85\xa0\u1680\u2000\u2001\u2002\u2003\u2004\u2005\u2006\u2007\u2008\u2009\u200a\u2028\u2029\u202f\u205f\u3000';
-const IS_SPACE = new Uint8Array(2 ** 16);
-for (const space of SPACES) IS_SPACE[space.charCodeAt(0)] = 1;
+const LEADING_SPACES = /^[\t-\r \x85\xa0\u1680\u2000-\u200a\u2028\u2029\u202f\u205f\u3000]*/;
+/** It reads backwards from `lastIndex`. With `$` instead, each run of spaces would take quadratic time. */
+const TRAILING_SPACES = /(?<=([\t-\r \x85\xa0\u1680\u2000-\u200a\u2028\u2029\u202f\u205f\u3000]*))/y;
 
 const ESCAPES: ReadonlyMap<string, string> = new Map(
   Array.from('\x07\b\f\n\r\t\v\\"', (letter, at) => [letter, `\\${'abfnrtv\\"'[at]}`]),
@@ -157,11 +156,9 @@ function upperAscii(text: string): string {
 }
 
 function trim(text: string): string {
-  let start = 0;
-  let end = text.length;
-  while (start < end && IS_SPACE[text.charCodeAt(start)] === 1) start += 1;
-  while (start < end && IS_SPACE[text.charCodeAt(end - 1)] === 1) end -= 1;
-  return text.slice(start, end);
+  const rest = text.replace(LEADING_SPACES, '');
+  TRAILING_SPACES.lastIndex = rest.length;
+  return rest.slice(0, rest.length - TRAILING_SPACES.exec(rest)![1]!.length);
 }
 
 function quote(text: string): string {

@@ -50,6 +50,7 @@ import {
 } from '../ir.js';
 import { orderAtoms, type Relation, relationHolds } from '../term-values.js';
 import { byName, comparedAs, isAtom, isNamed } from '../typed-values.js';
+import type { WorkBudget } from '../work-budget.js';
 import type { RegexEngine } from '../text/regex.js';
 import { compileText, TEXT_TOO_LARGE, TEXT_YES } from '../text/text.js';
 import type { TextMatcher } from '../text/text.js';
@@ -64,11 +65,11 @@ export interface Judgement {
   readonly mismatch: boolean;
 }
 
-/** The text is too long for a `regex`. The record becomes a `too_large` fault. */
+/** The text is too long for a `regex`, or the search is over budget. The record becomes a `too_large` fault. */
 export const SUBJECT_TOO_LARGE = Symbol('subject too large');
 
 /** Evaluates one leaf on a subject. Patterns and literals are prepared once, in advance. */
-export type LeafJudge = (subject: Subject) => Judgement | typeof SUBJECT_TOO_LARGE;
+export type LeafJudge = (subject: Subject, budget?: WorkBudget) => Judgement | typeof SUBJECT_TOO_LARGE;
 
 /** Creates the judge for a leaf. Throws a `Refusal` if its pattern doesn't compile. */
 export function leafJudge(leaf: ValueLeaf, regex: RegexEngine): LeafJudge {
@@ -81,7 +82,7 @@ export function leafJudge(leaf: ValueLeaf, regex: RegexEngine): LeafJudge {
       return coercedJudge(leaf);
     case 'text': {
       const matcher = compileText(leaf.kind, leaf.pattern, leaf.caseInsensitive, regex);
-      return (subject) => judgeText(leaf, matcher, unwrapped(subject));
+      return (subject, budget) => judgeText(leaf, matcher, unwrapped(subject), budget);
     }
     case 'some':
       return someJudge(leaf, regex);
@@ -279,12 +280,17 @@ function instantOf(subject: Value | Uint8Array, format: TimestampFormat): Instan
   return undefined;
 }
 
-function judgeText(leaf: TextLeaf, matcher: TextMatcher, subject: Subject): Judgement | typeof SUBJECT_TOO_LARGE {
+function judgeText(
+  leaf: TextLeaf,
+  matcher: TextMatcher,
+  subject: Subject,
+  budget?: WorkBudget,
+): Judgement | typeof SUBJECT_TOO_LARGE {
   if (subject === undefined) return undecided(leaf.undecided.missing);
   if (subject === null) return undecided(leaf.undecided.nullValue);
   const text = byName(subject);
   if (typeof text !== 'string') return incomparable(leaf.undecided);
   const utf8 = new TextEncoder().encode(text);
-  const answer = matcher.match(utf8, 0, utf8.length);
+  const answer = matcher.match(utf8, 0, utf8.length, budget);
   return answer === TEXT_TOO_LARGE ? SUBJECT_TOO_LARGE : decided(answer === TEXT_YES);
 }

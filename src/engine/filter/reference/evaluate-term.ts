@@ -11,6 +11,7 @@ import { Fault, type Reason, TOO_LARGE } from '../../../core/record/verdict.js';
 import { applyCall } from '../functions/call.js';
 import { BYTES, LIST } from '../functions/parameters.js';
 import { ComputedPatterns } from '../text/computed-pattern.js';
+import { WorkBudget } from '../work-budget.js';
 import { subjectBytesMaxOf } from '../text/pattern-bound.js';
 import type { CompiledRegex, RegexEngine } from '../text/regex.js';
 import { type Arithmetic, calculate, INT_MIN, isNumber, orderAtoms, relationHolds } from '../term-values.js';
@@ -40,18 +41,25 @@ type Patterns = Map<string, { readonly regex: CompiledRegex; readonly bytesMax: 
 type IsSet = (index: number) => boolean;
 
 /** Takes the values of the leaf's inputs, undefined where one is missing. Returns a reason if the record is a fault. */
-export type ExpressionJudge = (inputs: readonly (TermValue | undefined)[], isSet?: IsSet) => Judgement | Reason;
+export type ExpressionJudge = (
+  inputs: readonly (TermValue | undefined)[],
+  isSet?: IsSet,
+  budget?: WorkBudget,
+) => Judgement | Reason;
 
 /** Creates the judge for a leaf. Throws a `Refusal` if a pattern doesn't compile. */
 export function expressionJudge(leaf: ExpressionLeaf, engine: RegexEngine): ExpressionJudge {
   const patterns = patternsOf(leaf, engine);
-  return (inputs, isSet) => {
+  return (inputs, isSet, budget = new WorkBudget()) => {
+    const evaluation = new Evaluation(inputs, patterns, engine, leaf.workMax, budget, isSet);
     try {
-      const result = new Evaluation(inputs, patterns, engine, leaf.workMax, isSet).condition(leaf.term);
+      const result = evaluation.condition(leaf.term);
       return { truth: isFailure(result) ? UNKNOWN : result ? MATCH : NO_MATCH, mismatch: result === MISMATCH };
     } catch (thrown) {
       if (thrown instanceof Fault) return thrown.reason;
       throw thrown;
+    } finally {
+      budget.workLeft -= evaluation.work;
     }
   };
 }
@@ -62,8 +70,12 @@ export function valueOfTerm(
   engine: RegexEngine,
   inputs: readonly (TermValue | undefined)[],
   variables: readonly Value[],
+  budget: WorkBudget = new WorkBudget(),
 ): TermValue | undefined {
-  const result = new Evaluation(inputs, patternsOf(leaf, engine), engine, leaf.workMax).within(variables, leaf.term);
+  const result = new Evaluation(inputs, patternsOf(leaf, engine), engine, leaf.workMax, budget).within(
+    variables,
+    leaf.term,
+  );
   return isFailure(result) ? undefined : result;
 }
 
@@ -83,6 +95,8 @@ class Evaluation {
   readonly #patterns: Patterns;
   readonly #computedPatterns: ComputedPatterns;
   readonly #variables: Value[] = [];
+  readonly #budget: WorkBudget;
+  readonly #workMax: number;
   #workLeft: number;
 
   constructor(
@@ -90,13 +104,19 @@ class Evaluation {
     patterns: Patterns,
     engine: RegexEngine,
     workMax: number,
+    budget: WorkBudget,
     isSet: IsSet = () => true,
   ) {
     this.#isSet = isSet;
-    this.#workLeft = workMax;
+    this.#budget = budget;
+    this.#workLeft = this.#workMax = Math.min(workMax, budget.workLeft);
     this.#inputs = inputs;
     this.#patterns = patterns;
-    this.#computedPatterns = new ComputedPatterns(engine, (work) => this.#spend(work));
+    this.#computedPatterns = new ComputedPatterns(engine, (work) => this.#spend(work), budget);
+  }
+
+  get work(): number {
+    return this.#workMax - this.#workLeft;
   }
 
   condition(term: Term): boolean | Failure {
@@ -332,7 +352,9 @@ class Evaluation {
     const { regex, bytesMax } = this.#patterns.get(pattern)!;
     if (text.length > bytesMax) throw new Fault(TOO_LARGE);
     this.#spend(patternWork(text.length, bytesMax));
-    return regex.search(text, 0, text.length);
+    const isFound = regex.search(text, 0, text.length, this.#budget);
+    if (isFound === undefined) throw new Fault(TOO_LARGE);
+    return isFound;
   }
 }
 

@@ -53,6 +53,7 @@ import { readsOf } from '../term-reads.js';
 import { type ExpressionLeaf, loneSearchOf, needsValidPayload, type TermInput } from '../term.js';
 import type { RegexEngine } from '../text/regex.js';
 import type { TermValue } from '../typed-values.js';
+import { WorkBudget } from '../work-budget.js';
 import { type LeafJudge, leafJudge, SUBJECT_TOO_LARGE } from './evaluate-leaf.js';
 import { type ExpressionJudge, expressionJudge } from './evaluate-term.js';
 import {
@@ -133,8 +134,11 @@ export class Evaluator {
    */
   read(record: EvaluatedRecord, limits: EvaluationLimits): RecordValues | undefined {
     const stored = readRecord(this.filter, this.#decoders, record, limits);
+    if (stored !== undefined) stored.budget = new WorkBudget(limits.workMax);
     if (stored === undefined || !readsPayload(this.filter.root) || stored.shown === stored) return stored;
+    stored.shown.budget = stored.budget;
     const reason = reasonOf(this.#judge(stored.shown));
+    stored.budget.refill();
     return isDataFault(reason) && reason !== SCHEMA_PENDING && reason !== TOO_LARGE ? stored : stored.shown;
   }
 
@@ -157,7 +161,7 @@ export class Evaluator {
     const found = values.find(leaf.source);
     if ('unjudged' in found) return found;
     const isUnset = leaf.node === 'presence' && leaf.countsZero !== true && !isSet(leaf.source, values);
-    const judgement = this.#judges.get(leaf)!(isUnset ? undefined : found.subject);
+    const judgement = this.#judges.get(leaf)!(isUnset ? undefined : found.subject, values.budget);
     if (judgement === SUBJECT_TOO_LARGE) return { unjudged: TOO_LARGE };
     if (judgement.mismatch) values.mismatched = true;
     return judgement.truth;
@@ -166,7 +170,11 @@ export class Evaluator {
   #truthOfExpression(leaf: ExpressionLeaf, values: RecordValues): Truth | Unjudged {
     const inputs = inputsOf(leaf, values);
     if ('unjudged' in inputs) return inputs.unjudged === PACKED ? UNKNOWN : inputs;
-    const judgement = this.#expressions.get(leaf)!(inputs, (index) => isSet(leaf.inputs[index]!, values));
+    const judgement = this.#expressions.get(leaf)!(
+      inputs,
+      (index) => isSet(leaf.inputs[index]!, values),
+      values.budget,
+    );
     if (typeof judgement === 'number') return { unjudged: judgement };
     // A field lookup in a plain-text key, such as `user-7`, counts as a type mismatch rather than a missing field.
     const readsPlainKey = leaf.inputs.some(({ from }) => from === 'key') && values.keyDatum?.decoded.ok === false;

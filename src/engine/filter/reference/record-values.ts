@@ -51,6 +51,7 @@ import { wholePacked } from '../term-packed.js';
 import type { LeafRead } from '../term-reads.js';
 import type { TermInput } from '../term.js';
 import type { TermValue } from '../typed-values.js';
+import { WorkBudget } from '../work-budget.js';
 import { type Datum, DatumReader } from './decode-by-schema.js';
 import { stepInto } from './evaluate-element.js';
 import type { Subject } from './evaluate-leaf.js';
@@ -118,6 +119,8 @@ export class RecordValues {
   mismatched = false;
   /** Set by the evaluator when a leaf is unknown because a value stayed packed. The message names that value. */
   packedCause: string | undefined;
+  /** What the leaves that are evaluated on these values may still spend. */
+  budget: WorkBudget = new WorkBudget();
   readonly filter: LoweredFilter;
   /** The payload that is read, or null for a tombstone. */
   readonly payload: Uint8Array | null;

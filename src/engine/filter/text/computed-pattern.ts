@@ -13,9 +13,10 @@ import {
 import { PATTERN_BYTES_MAX, REGEX_PROGRAM_BYTES_MAX } from '../../../core/limits/limits.js';
 import { Fault, TOO_LARGE } from '../../../core/record/verdict.js';
 import { refuseIn } from '../../../core/text-place.js';
+import type { WorkBudget } from '../work-budget.js';
 import { flaggedProgramBytes, mayIgnoreCase, regexSteps } from './pattern-size.js';
 import { fromRe2 } from './re2.js';
-import type { RegexEngine } from './regex.js';
+import type { CompiledRegex, RegexEngine } from './regex.js';
 
 interface Prepared {
   readonly written: string;
@@ -36,10 +37,12 @@ let last: Prepared | undefined;
 export class ComputedPatterns {
   readonly #engine: RegexEngine;
   readonly #spend: (work: number) => void;
-  #paid: string | undefined;
+  readonly #budget: WorkBudget;
+  #paid: { readonly written: string; readonly regex: CompiledRegex } | undefined;
 
-  /** `spend` charges the record's work budget, and throws if that is used up. */
-  constructor(engine: RegexEngine, spend: (work: number) => void) {
+  /** `spend` charges the condition's share of the work, and throws if that is used up. `budget` is the filter's. */
+  constructor(engine: RegexEngine, spend: (work: number) => void, budget: WorkBudget) {
+    this.#budget = budget;
     this.#engine = engine;
     this.#spend = spend;
   }
@@ -47,7 +50,8 @@ export class ComputedPatterns {
   /** Returns undefined if the pattern is not RE2. Throws `too_large` if it exceeds the limits for literal patterns. */
   search(written: string, text: Uint8Array): boolean | undefined {
     if (Buffer.byteLength(written) > PATTERN_BYTES_MAX) throw new Fault(TOO_LARGE);
-    const isNew = written !== this.#paid;
+    const known = written === this.#paid?.written ? this.#paid : undefined;
+    const isNew = known === undefined;
     this.#paid = undefined;
     if (isNew) this.#spend(PATTERN_COMPILE_WORK + PATTERN_LETTER_WORK * written.length);
     try {
@@ -56,9 +60,10 @@ export class ComputedPatterns {
       if (programBytes > REGEX_PROGRAM_BYTES_MAX) throw new Fault(TOO_LARGE);
       if (isNew) this.#spend(PATTERN_PROGRAM_BYTE_WORK * programBytes + PATTERN_FOLD_WORK * foldedClasses);
       this.#spend(PATTERN_STEP_WORK * steps * text.length);
-      const regex = this.#engine.compileBriefly(pattern);
-      this.#paid = written;
-      return regex.search(text, 0, text.length);
+      this.#paid = known ?? { written, regex: this.#engine.compileBriefly(pattern) };
+      const isFound = this.#paid.regex.search(text, 0, text.length, this.#budget);
+      if (isFound === undefined) throw new Fault(TOO_LARGE);
+      return isFound;
     } catch (thrown) {
       if (thrown instanceof Refusal && thrown.code === 'invalid_request') return undefined;
       throw thrown;

@@ -51,7 +51,19 @@ export function regexSteps(pattern: string): number {
   return REGEX_STEPS.search + new PatternWalk(pattern, false, refuseIn(pattern), FLAGGED_GROUP).whole().steps;
 }
 
+/**
+ * Makes all groups of a validated pattern non-capturing. That changes no match, and saves the engine's tables for
+ * captures: 300 KB for `^(\w+)$`, and up to 40 MB for hundreds of groups.
+ */
+export function withoutCaptures(pattern: string): string {
+  const walk = new PatternWalk(pattern, false, refuseIn(pattern), FLAGGED_GROUP);
+  walk.whole();
+  return [0, ...walk.captureStarts].map((start, at, starts) => pattern.slice(start, starts[at + 1])).join('?:');
+}
+
 export class PatternWalk {
+  /** The index after the parenthesis of each capturing group so far. */
+  readonly captureStarts: number[] = [];
   protected readonly pattern: string;
   private readonly classes: PatternClasses;
   private readonly refuseAt: RefuseAt;
@@ -179,6 +191,7 @@ export class PatternWalk {
     this.depth += 1;
     refuseDeeper(this.depth, open, this.refuseAt);
     this.at += opening?.[0].length ?? 1;
+    if (!isPlain) this.captureStarts.push(this.at);
     const inner = this.alternation();
     if (this.pattern[this.at] === ')') this.at += 1;
     this.depth -= 1;

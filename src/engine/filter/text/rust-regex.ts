@@ -1,30 +1,27 @@
 /**
- * Implements `RegexEngine` directly on the WebAssembly exports of the Rust regex engine.
+ * Implements `RegexEngine` on two instances of the Rust regex engine, with bounded time and memory.
  *
- * The JavaScript API that ships with the module leaks memory, so we don't use it. Here each compiled pattern has its
- * own instance, which is garbage collected with its filter. A search copies UTF-8 bytes in and gets a boolean back.
+ * The *shared* instance caches all patterns of a thread. When its memory is full it is reset, and the patterns that are
+ * still in use are compiled again.
  *
- * A search allocates nothing on the JavaScript heap, and frees what it allocates inside the instance. An instance that
- * has trapped is never used again. The caller supplies the module, because this folder does no I/O.
- *
- * ABI: `rregex_new(ptr, len) → [regex, error, failed]` and `rregex_isMatch(regex, ptr, len) → 0|1` both take
- * ownership of (and free) the bytes at `ptr`, which must come from `__wbindgen_malloc(len, 1)` with that same length.
- * `error` is an index into the table of external references, where the engine has put its message.
- * `__wbg_rregex_free(regex, 0)` frees a compiled pattern.
+ * A search nearly always takes a few nanoseconds a byte, but may take thousands. So a search whose worst case is long
+ * is charged the fuel that it really burns (`core/limits/regex-limits.ts`). That fuel depends on what the pattern's
+ * lazy DFA has cached, and a verdict must not. So it is measured in the *cold* instance, which is reset first.
  */
 import { Refusal, refuse } from '../../../core/error-codes.js';
 import { REGEX_MEMORY_BYTES_MAX } from '../../../core/limits/compiled-limits.js';
+import { COMPILED_PATTERNS_MAX, ORDINARY_PAYLOAD_BYTES } from '../../../core/limits/limits.js';
+import {
+  COLD_INSTANCE_BYTES,
+  COMPILE_FUEL_MAX,
+  FUEL_WORK,
+  SEARCH_FUEL_MIN,
+  SHARED_INSTANCE_BYTES_MIN,
+} from '../../../core/limits/regex-limits.js';
+import { WorkBudget } from '../work-budget.js';
+import { regexSteps, withoutCaptures } from './pattern-size.js';
+import { RegexInstance, type RegexProgram, UNLIMITED_FUEL } from './regex-instance.js';
 import type { CompiledRegex, RegexEngine } from './regex.js';
-
-/** The exports that we use from one instance, under more readable names. */
-interface Engine {
-  readonly memory: WebAssembly.Memory;
-  readonly allocate: (length: number, align: number) => number;
-  readonly compile: (pointer: number, length: number) => [number, number, number];
-  readonly isMatch: (regex: number, pointer: number, length: number) => number;
-  readonly free: (regex: number, isFinalized: 0) => void;
-  readonly references: WebAssembly.Table;
-}
 
 /**
  * Engine flag for simple Unicode case folding. Patterns cannot hold flags of their own
@@ -32,145 +29,146 @@ interface Engine {
  */
 const FOLD_CASE = '(?i)';
 
+/** All searches of a program have burnt at most this when a charged one ends. The margin is for hashing and alignment. */
+const WARM_FUEL_MAX = SEARCH_FUEL_MIN / 2;
+
+const DROPPED: RegexProgram = { source: '', pointer: 0, compileFuel: 0, searchFuel: 0 };
+
+interface Instances {
+  readonly shared: () => RegexInstance;
+  readonly cold: () => RegexInstance;
+}
+
 /**
- * Creates a regex engine from the compiled module.
+ * Creates a regex engine from the compiled module. Its WebAssembly memory grows as needed up to `memoryBytesMax`, or up
+ * to 40 MiB if that is more. A short pattern takes 10 to 30 KB.
  *
- * `compile` refuses with `invalid_request` and the engine's message if the pattern doesn't parse, exceeds the engine's
- * fixed limit of 10 MiB per program, or runs out of memory. The contract's limits are tighter and are checked earlier.
- *
- * `search` needs valid UTF-8, which the engine does not check. If the engine traps, it throws a `backend` refusal, and
- * the next search gets a fresh instance.
+ * `compile` refuses with `invalid_request` if the pattern doesn't parse, or is too complex. The contract's limits on a
+ * pattern's size are checked earlier. `search` needs valid UTF-8, which the engine does not check.
  */
 export function rustRegexEngine(
   given: WebAssembly.Module | (() => WebAssembly.Module),
-  _memoryBytesMax: number = REGEX_MEMORY_BYTES_MAX,
-): RegexEngine {
-  const module = (): WebAssembly.Module => (typeof given === 'function' ? given() : given);
-  let brief: RustRegex | undefined;
+  memoryBytesMax: number = REGEX_MEMORY_BYTES_MAX,
+): RegexEngine & { memoryBytes(): number } {
+  const create = (bytes: number) => new RegexInstance(typeof given === 'function' ? given() : given, bytes);
+  let shared: RegexInstance | undefined;
+  let cold: RegexInstance | undefined;
+  let brief = DROPPED;
+  const instances: Instances = {
+    shared: () => (shared ??= create(Math.max(memoryBytesMax - COLD_INSTANCE_BYTES, SHARED_INSTANCE_BYTES_MIN))),
+    cold: () => (cold ??= create(COLD_INSTANCE_BYTES)),
+  };
   return {
+    memoryBytes: () => (shared?.memoryBytes ?? 0) + (cold?.memoryBytes ?? 0),
     compileBriefly(pattern) {
-      return (brief ??= new RustRegex(module(), '')).changeTo(pattern);
+      const regex = new RustRegex(instances, pattern, false);
+      if (regex.source !== brief.source) instances.shared().free(brief);
+      // The caller has charged for compiling.
+      brief = compileIn(instances.shared(), regex.source, UNLIMITED_FUEL);
+      return regex;
     },
-    compile(pattern, caseInsensitive) {
-      if (!caseInsensitive) return new RustRegex(module(), pattern);
+    compile(pattern, caseInsensitive, isValidated = false) {
+      const regex = new RustRegex(instances, pattern, caseInsensitive);
+      if (isValidated) return regex;
       try {
-        return new RustRegex(module(), FOLD_CASE + pattern);
+        compileIn(instances.shared(), regex.source, COMPILE_FUEL_MAX);
       } catch (thrown) {
-        // The message quotes the pattern with our flag in it. Compile again to get one that shows the user's own text.
-        if (thrown instanceof Refusal) compileIn(instantiate(module()), pattern);
+        // The message quotes the pattern as we rewrote it. Compile again to get one that shows the user's own text.
+        if (thrown instanceof Refusal && regex.source !== pattern)
+          instances.shared().compile(pattern, COMPILE_FUEL_MAX);
         throw thrown;
       }
+      return regex;
     },
   };
+}
+
+function compileIn(instance: RegexInstance, source: string, fuel: number): RegexProgram {
+  let program = instance.compile(source, fuel);
+  // If the memory was full, the instance is empty now.
+  if (program === undefined && instance.usedFuel <= fuel) program = instance.compile(source, fuel);
+  if (program !== undefined && program.compileFuel <= fuel) return program;
+  return refuse(
+    'invalid_request',
+    'The pattern is too complex for the regex engine. Simplify it. If it ignores case, use fewer classes that cover ' +
+      'most of Unicode, such as `[\\s\\S]`.',
+  );
 }
 
 class RustRegex implements CompiledRegex {
-  readonly #module: WebAssembly.Module;
-  #pattern: string;
-  #engine: Engine;
-  #regex: number;
-  #memory: Uint8Array;
-  #trapped = false;
+  /** What the engine compiles. */
+  readonly source: string;
+  readonly #instances: Instances;
+  readonly #steps: number;
+  #program = DROPPED;
 
-  constructor(module: WebAssembly.Module, pattern: string) {
-    this.#module = module;
-    this.#pattern = pattern;
-    this.#engine = instantiate(module);
-    this.#regex = compileIn(this.#engine, pattern);
-    this.#memory = new Uint8Array(this.#engine.memory.buffer);
+  constructor(instances: Instances, pattern: string, caseInsensitive: boolean) {
+    this.source = (caseInsensitive ? FOLD_CASE : '') + withoutCaptures(pattern);
+    this.#instances = instances;
+    this.#steps = regexSteps(pattern);
   }
 
-  get memoryBytes(): number {
-    return this.#engine.memory.buffer.byteLength;
-  }
-
-  search(bytes: Uint8Array, start: number, end: number): boolean {
-    if (this.#trapped) this.#renew();
-    const length = end - start;
-    try {
-      const pointer = this.#engine.allocate(length, 1) >>> 0;
-      // The memory may have grown in this call or the one before, which detaches the view.
-      if (this.#memory.byteLength === 0) this.#memory = new Uint8Array(this.#engine.memory.buffer);
-      const memory = this.#memory;
-      // PERF: a loop, because `set(subarray)` would allocate a view for each search.
-      for (let i = 0; i < length; i++) memory[pointer + i] = bytes[start + i]!;
-      return this.#engine.isMatch(this.#regex, pointer, length) !== 0;
-    } catch (thrown) {
-      if (!(thrown instanceof WebAssembly.RuntimeError)) throw thrown;
-      this.#trapped = true;
-      return refuse('backend', `The regex engine failed while searching ${length} bytes: ${thrown.message}`);
-    }
-  }
-
-  /** Compiles another pattern in the same instance. If that is refused, the pattern stays what it was. */
-  changeTo(pattern: string): this {
-    if (this.#trapped) this.#renew();
-    if (pattern === this.#pattern) return this;
-    // If compiling throws, the instance has leaked the error message or has trapped, so it must be replaced.
-    this.#trapped = true;
-    const regex = compileIn(this.#engine, pattern);
-    this.#engine.free(this.#regex, 0);
-    [this.#pattern, this.#regex, this.#trapped] = [pattern, regex, false];
-    return this;
-  }
-
-  #renew(): void {
-    this.#engine = instantiate(this.#module);
-    this.#regex = compileIn(this.#engine, this.#pattern);
-    this.#memory = new Uint8Array(this.#engine.memory.buffer);
-    this.#trapped = false;
-  }
-}
-
-function compileIn(engine: Engine, pattern: string): number {
-  const utf8 = new TextEncoder().encode(pattern);
-  try {
-    const pointer = engine.allocate(utf8.length, 1) >>> 0;
-    new Uint8Array(engine.memory.buffer).set(utf8, pointer);
-    const [regex, error, failed] = engine.compile(pointer, utf8.length);
-    if (failed === 0) return regex >>> 0;
-    const message = engine.references.get(error);
-    return refuse('invalid_request', `The pattern does not compile: ${String(message)}`);
-  } catch (thrown) {
-    if (!(thrown instanceof WebAssembly.RuntimeError)) throw thrown;
-    return refuse(
-      'invalid_request',
-      `The pattern is too complex for the regex engine (${thrown.message}). Simplify it.`,
+  search(bytes: Uint8Array, start: number, end: number, budget: WorkBudget = new WorkBudget()): boolean | undefined {
+    // Even an empty text takes the steps of one byte.
+    const steps = this.#steps * (end - start + 1);
+    if (steps > budget.stepsLeft) return this.#searchCharged(bytes, start, end, budget);
+    budget.stepsLeft -= steps;
+    return (
+      this.#searchShared(bytes, start, end, budget, UNLIMITED_FUEL) ??
+      // The memory was full, and the instance is empty now.
+      this.#searchShared(bytes, start, end, budget, UNLIMITED_FUEL) ??
+      refuse('backend', `The regex engine failed while searching ${end - start} bytes.`)
     );
   }
-}
 
-/**
- * Creates an instance. The exports we call only need the imports that build an error value (here, its text) and report
- * a panic. The other imports build results that we never ask for.
- */
-function instantiate(module: WebAssembly.Module): Engine {
-  const text = (pointer: number, length: number): string =>
-    new TextDecoder().decode(new Uint8Array(engine.memory.buffer, pointer >>> 0, length >>> 0));
-  const imports: Record<string, unknown> = {};
-  for (const { name } of WebAssembly.Module.imports(module)) {
-    imports[name] = (): never => {
-      throw new WebAssembly.RuntimeError(`unexpected call of ${name}`);
-    };
+  /**
+   * Each of a filter's first searches is charged as if it were the only one, and at least `SEARCH_FUEL_MIN`. Only a
+   * loop has more searches. Those share the caches of the cold instance, so that a pattern isn't compiled for each.
+   */
+  #searchCharged(bytes: Uint8Array, start: number, end: number, budget: WorkBudget): boolean | undefined {
+    const earlier = budget.chargedSearches++;
+    const fuelLeft = Math.floor(budget.workLeft / FUEL_WORK);
+    const isAlone = earlier < COMPILED_PATTERNS_MAX;
+    if (fuelLeft < (isAlone ? SEARCH_FUEL_MIN : 0)) return undefined;
+    let fuel = isAlone ? this.#findProgram(budget).compileFuel + SEARCH_FUEL_MIN : 0;
+    if (fuel > fuelLeft) return undefined;
+    let isFound = isAlone ? this.#searchWarm(bytes, start, end, budget) : undefined;
+    if (isFound === undefined) {
+      const cold = this.#instances.cold();
+      if (earlier <= COMPILED_PATTERNS_MAX) cold.reset();
+      const program = cold.compile(this.source, fuelLeft);
+      const compileFuel = cold.usedFuel;
+      isFound = program && cold.search(program, bytes, start, end, fuelLeft - compileFuel);
+      fuel = isFound === undefined ? fuelLeft : Math.max(fuel, compileFuel + cold.usedFuel);
+      budget.countWork(FUEL_WORK * (compileFuel + cold.usedFuel));
+    }
+    budget.workLeft -= FUEL_WORK * fuel;
+    return isFound;
   }
-  imports['__wbindgen_error_new'] = text;
-  imports['__wbindgen_string_new'] = text;
-  imports['__wbindgen_throw'] = (pointer: number, length: number): never => {
-    throw new WebAssembly.RuntimeError(text(pointer, length));
-  };
-  // The four constants that generated code keeps in the table are read only through imports that are never called.
-  imports['__wbindgen_init_externref_table'] = (): void => {
-    engine.references.grow(4);
-  };
-  const { exports } = new WebAssembly.Instance(module, { wbg: imports });
-  const engine = {
-    memory: exports['memory'],
-    allocate: exports['__wbindgen_malloc'],
-    compile: exports['rregex_new'],
-    isMatch: exports['rregex_isMatch'],
-    free: exports['__wbg_rregex_free'],
-    references: exports['__wbindgen_export_2'],
-  } as Engine;
-  (exports['__wbindgen_start'] as () => void)();
-  return engine;
+
+  /**
+   * Returns undefined unless a cold search would need less than `SEARCH_FUEL_MIN`. Whatever this search finds cached, an
+   * earlier search of the same program has paid for. So a cold search needs at most the fuel of all of them together.
+   */
+  #searchWarm(bytes: Uint8Array, start: number, end: number, budget: WorkBudget): boolean | undefined {
+    // Compiling is cheap beside so long a text, whose copy would displace other patterns.
+    if (end - start > ORDINARY_PAYLOAD_BYTES) return undefined;
+    if (this.#program.searchFuel > WARM_FUEL_MAX / 2) this.#instances.shared().free(this.#program);
+    return this.#searchShared(bytes, start, end, budget, WARM_FUEL_MAX - this.#findProgram(budget).searchFuel);
+  }
+
+  #searchShared(bytes: Uint8Array, start: number, end: number, budget: WorkBudget, fuel: number): boolean | undefined {
+    const shared = this.#instances.shared();
+    const isFound = shared.search(this.#findProgram(budget), bytes, start, end, fuel);
+    budget.countWork(FUEL_WORK * shared.usedFuel);
+    return isFound;
+  }
+
+  #findProgram(budget: WorkBudget): RegexProgram {
+    if (this.#program.pointer !== 0) return this.#program;
+    const shared = this.#instances.shared();
+    this.#program = compileIn(shared, this.source, UNLIMITED_FUEL);
+    budget.countWork(FUEL_WORK * shared.usedFuel);
+    return this.#program;
+  }
 }

@@ -9,6 +9,7 @@
  * and `text-glob.ts` give the exact bounds. Matching allocates nothing except that lowercased copy.
  */
 import type { TextKind } from '../ir.js';
+import type { WorkBudget } from '../work-budget.js';
 import type { CompiledRegex, RegexEngine } from './regex.js';
 import { subjectBytesMaxOf } from './pattern-bound.js';
 import { Glob } from './text-glob.js';
@@ -16,29 +17,30 @@ import { LiteralSearch, LOWER_ASCII, SAME_BYTES } from './text-search.js';
 
 export const TEXT_NO = 0;
 export const TEXT_YES = 1;
-/** The subject of a `regex` is longer than its pattern allows. The record becomes a `too_large` fault. */
+/** The subject of a `regex` is too long, or its search is over budget. The record becomes a `too_large` fault. */
 export const TEXT_TOO_LARGE = 2;
 
 export type TextAnswer = 0 | 1 | 2;
 
 export interface TextMatcher {
-  /** Matches the valid UTF-8 in `bytes[start, end)`. Only `regex` can return TEXT_TOO_LARGE. */
-  match(bytes: Uint8Array, start: number, end: number): TextAnswer;
+  /** Matches the valid UTF-8 in `bytes[start, end)`. Only `regex` uses `budget`, and can return TEXT_TOO_LARGE. */
+  match(bytes: Uint8Array, start: number, end: number, budget?: WorkBudget): TextAnswer;
 }
 
 /**
  * Compiles a text match. Throws an `invalid_request` refusal if a regex doesn't compile or a glob ends in a lone
- * backslash.
+ * backslash. `isValidated` is as for `RegexEngine.compile`.
  */
 export function compileText(
   kind: TextKind,
   pattern: string,
   caseInsensitive: boolean,
   regex: RegexEngine,
+  isValidated: boolean = false,
 ): TextMatcher {
   if (kind === 'regex') {
     return new BoundedRegex(
-      regex.compile(pattern, caseInsensitive),
+      regex.compile(pattern, caseInsensitive, isValidated),
       regex.subjectBytesMax ?? subjectBytesMaxOf(pattern),
     );
   }
@@ -103,9 +105,9 @@ class BoundedRegex implements TextMatcher {
     this.#bytesMax = bytesMax;
   }
 
-  match(bytes: Uint8Array, start: number, end: number): TextAnswer {
-    if (end - start > this.#bytesMax) return TEXT_TOO_LARGE;
-    return this.#regex.search(bytes, start, end) ? TEXT_YES : TEXT_NO;
+  match(bytes: Uint8Array, start: number, end: number, budget?: WorkBudget): TextAnswer {
+    const isFound = end - start > this.#bytesMax ? undefined : this.#regex.search(bytes, start, end, budget);
+    return isFound === undefined ? TEXT_TOO_LARGE : isFound ? TEXT_YES : TEXT_NO;
   }
 }
 

@@ -29,6 +29,7 @@ import {
   SAMPLE_RECORDS_MIN,
   suspectsOfFilter,
 } from './rules.js';
+import { forEachLeaf } from '../../filter/ir.js';
 import { Evaluator } from '../../filter/reference/evaluate.js';
 import type { EvaluatedRecord } from '../../filter/reference/record-values.js';
 import { startMark } from '../../source/cursor-place.js';
@@ -69,6 +70,12 @@ const START_COST = 16;
 
 /** The most time for sampling in one scan. It never takes more than a tenth of the time until the deadline. */
 const SAMPLING_MS_MAX = 250;
+
+/**
+ * The clock is only read between records, so a costly filter gets no hint from a record that would take long. These are
+ * the bounds on its work, and on the payload's size times the filter's conditions. Each takes about 50 ms.
+ */
+const SAMPLED_RECORD = { workMax: 2 ** 22, bytesMax: 8 * ORDINARY_PAYLOAD_BYTES };
 
 /** Steps of the cursor that yield no sample record, such as records before the filter's start. */
 const SKIPS_MAX = 4_096;
@@ -195,8 +202,12 @@ export class HintSampler {
     const { scan, spec, table } = slice;
     const { regex, limits: ofScans } = this.#runner.compiler;
     // The reference evaluator builds every value of a payload, which takes seconds and hundreds of MiB for a large one.
-    const limits = { ...ofScans, maxPayloadBytes: Math.min(ofScans.maxPayloadBytes, ORDINARY_PAYLOAD_BYTES) };
     const { lowered, dialect } = scan.entries[filter]!;
+    let conditions = 0;
+    forEachLeaf(lowered.root, () => void (conditions += 1));
+    const bytesMax = Math.min(ORDINARY_PAYLOAD_BYTES, Math.floor(SAMPLED_RECORD.bytesMax / conditions));
+    const maxPayloadBytes = Math.min(ofScans.maxPayloadBytes, bytesMax);
+    const limits = { ...ofScans, maxPayloadBytes, workMax: SAMPLED_RECORD.workMax };
     // A hint about `search` guesses at records that weren't sampled, which would be a false alarm for a rare text.
     const suspects = suspectsOfFilter(dialect, lowered, regex).filter(({ isSearch }) => !isSearch);
     const hints = new Hints(suspects, regex, before?.state, { mayQuote: mayQuote(spec) });

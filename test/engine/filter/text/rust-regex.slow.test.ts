@@ -1,15 +1,19 @@
-/** The glue to the regex engine: meaning, refusals, traps, and that nothing leaks. */
+/** The glue to the regex engine: meaning, refusals, traps, and the bounds on work and memory. */
 import { expect, test } from 'vitest';
+import { RECORD_WORK_MAX } from '../../../../src/core/limits/expression-limits.js';
 import { Refusal } from '../../../../src/core/error-codes.js';
 import { rustRegexEngine } from '../../../../src/engine/filter/text/rust-regex.js';
+import { WorkBudget } from '../../../../src/engine/filter/work-budget.js';
+import { randomBits } from '../../../support/filter/random-bits.js';
 import { loadRegexModule } from '../../../../workers/regex-module.js';
 import { releaseTest } from '../../../support/release-test.js';
 
 const module = loadRegexModule();
 const engine = rustRegexEngine(module);
+const MIB = 2 ** 20;
 const utf8 = (text: string): Uint8Array => new TextEncoder().encode(text);
 
-function search(pattern: string, subject: string, caseInsensitive = false): boolean {
+function search(pattern: string, subject: string, caseInsensitive = false): boolean | undefined {
   const bytes = utf8(subject);
   return engine.compile(pattern, caseInsensitive).search(bytes, 0, bytes.length);
 }
@@ -69,13 +73,87 @@ test('a pattern far over the size bound of the contract still compiles, so the e
   expect(search(String.raw`^\w{90}$`, 'a'.repeat(90))).toBe(true);
 });
 
-test('a trap inside the engine is a refusal, and the next search runs in a fresh instance', () => {
-  const regex = engine.compile('needle', false);
-  // 2^32−1 bytes are more than an instance can ever allocate.
-  const bytes = utf8('a needle');
-  const refusal = refusalOf(() => regex.search(bytes, 0, 0xffff_ffff));
-  expect(refusal.problem.code).toBe('backend');
-  expect(regex.search(bytes, 0, bytes.length)).toBe(true);
+test('a pattern that takes too long to compile is refused, and the engine goes on', () => {
+  const wide = String.raw`[\s\S]`;
+  expect(refusalOf(() => engine.compile(wide.repeat(7), true)).problem.detail).toContain('too complex');
+  expect(search(`a${wide}b`, 'A\nB', true)).toBe(true);
+});
+
+test.each([
+  ['^(a|b)+(?:c)((d)?)$', 'abc', 'ac?'],
+  ['^[(]a[)(]$', '(a(', '?a:'],
+  ['^[](]$', '(', ':'],
+  ['^[^](]$', '?', '('],
+  ['^[a[(]&&[^a]]$', '(', '?'],
+  ['^[[:alpha:](]$', '(', '?'],
+  [String.raw`^\(\\(a)$`, String.raw`(\a`, String.raw`:\a`],
+])('dropping the captures of %s changes no match', (pattern, matching, other) => {
+  expect([search(pattern, matching), search(pattern, other)]).toEqual([true, false]);
+});
+
+test('a search that runs out of fuel or memory harms neither its own pattern nor another', () => {
+  const own = rustRegexEngine(module, 0);
+  const [costly, plain] = [own.compile('[01]*1[01]{900}[xy]', false), own.compile('[a-n]+e$', false)];
+  const expectRight = (): void => {
+    expect([plain.search(utf8('needle'), 0, 6), plain.search(utf8('needles'), 0, 7)]).toEqual([true, false]);
+    expect(costly.search(utf8(`${'1'.repeat(901)}x`), 0, 902)).toBe(true);
+  };
+  expectRight();
+  expect(costly.search(utf8(randomBits(60_000)), 0, 60_000, new WorkBudget(2 ** 23))).toBeUndefined();
+  expectRight();
+  expect(plain.search(new Uint8Array(30 * MIB), 0, 30 * MIB)).toBeUndefined();
+  expectRight();
+});
+
+test.each([
+  ['one long text', 1, 30_000],
+  ['the texts of a loop', 40, 1000],
+])('the charge for %s is the same whatever was searched before', (_, texts, length) => {
+  const bits = utf8(randomBits(texts * length));
+  const chargeIn = (one: typeof engine): number => {
+    const [regex, budget] = [one.compile('[01]*1[01]{12}[xy]|z{300}', false), new WorkBudget()];
+    for (let at = 0; at < bits.length; at += length) expect(regex.search(bits, at, at + length, budget)).toBe(false);
+    return RECORD_WORK_MAX - budget.workLeft;
+  };
+  const first = chargeIn(rustRegexEngine(module, 0));
+  expect(first).toBeGreaterThan(0);
+  expect([chargeIn(engine), chargeIn(engine), chargeIn(engine)]).toEqual([first, first, first]);
+});
+
+test('a large pattern is not compiled again for each long text', () => {
+  const regex = engine.compile(Array.from({ length: 100 }, (_, n) => `word${n}[xy]`).join('|'), true);
+  const text = utf8('some other words '.repeat(1000));
+  const workOfSearch = (): number => {
+    const budget = new WorkBudget();
+    expect(regex.search(text, 0, text.length, budget)).toBe(false);
+    expect(budget.chargedSearches).toBe(1);
+    return budget.work;
+  };
+  workOfSearch();
+  expect(workOfSearch()).toBeLessThan(3 * text.length);
+});
+
+test('4,096 short patterns stay compiled together', () => {
+  const own = rustRegexEngine(module);
+  const all = Array.from({ length: 4096 }, (_, n) => own.compile(`^/shops/${n}/(orders|refunds)/[0-9]+$`, false));
+  const [text, budget] = [utf8('/shops/7/orders/17'), new WorkBudget()];
+  const findMatching = () => all.flatMap((regex, n) => (regex.search(text, 0, text.length, budget) ? n : []));
+  expect(findMatching()).toEqual([7]);
+  budget.work = 0;
+  budget.refill();
+  expect(findMatching()).toEqual([7]);
+  expect(budget.work).toBeLessThan(100 * all.length);
+  expect(own.memoryBytes()).toBeLessThan(48 * MIB);
+});
+
+test('more patterns and caches than fit stay within the memory limit, and all give right results', () => {
+  const own = rustRegexEngine(module, 40 * MIB);
+  const large = Array.from({ length: 80 }, (_, n) => own.compile(String.raw`^${n}-\w{4}$`, false));
+  const growing = Array.from({ length: 10 }, (_, n) => own.compile(`[01]*1[01]{20}[xy]|z${n}`, false));
+  const bits = utf8(`${randomBits(12_000)}z3`);
+  expect(growing.flatMap((regex, n) => (regex.search(bits, 0, bits.length) ? n : []))).toEqual([3]);
+  expect(large.flatMap((regex, n) => (regex.search(utf8('17-abcd'), 0, 7) ? n : []))).toEqual([17]);
+  expect(own.memoryBytes()).toBeLessThanOrEqual(16 * MIB);
 });
 
 test('subjects of every size up to the bound are searched to their last byte', () => {
@@ -104,21 +182,4 @@ releaseTest('hundreds of thousands of searches leave heap and engine memory wher
   const after = process.memoryUsage();
   expect(after.heapUsed - before.heapUsed).toBeLessThan(64 * 1024);
   expect(after.external - before.external).toBeLessThan(64 * 1024);
-});
-
-async function compileAndDrop(times: number): Promise<NodeJS.MemoryUsage> {
-  for (let i = 0; i < times; i++) engine.compile(`a${i}[b-d]+$`, i % 2 === 0).search(utf8('a1bcd'), 0, 5);
-  globalThis.gc!();
-  await new Promise((resolve) => setImmediate(resolve));
-  globalThis.gc!();
-  return process.memoryUsage();
-}
-
-releaseTest('patterns that are dropped give their memory back', async () => {
-  const before = await compileAndDrop(20);
-  let after = before;
-  for (let round = 0; round < 10; round++) after = await compileAndDrop(50);
-  // 500 instances hold more than 750 MB while they live.
-  expect(after.external - before.external).toBeLessThan(8 * 1024 * 1024);
-  expect(after.heapUsed - before.heapUsed).toBeLessThan(8 * 1024 * 1024);
 });

@@ -141,21 +141,10 @@ describe('a sparse scan', () => {
     expect(verdictsOf(scan, '{}')).toEqual([REJECTED]);
   });
 
-  it('accepts regex patterns in the order of the request, and a refused entry uses up none', () => {
-    const { compile, problemOf } = newWorker();
-    const using = (...numbers: number[]) => numbers.map((n) => `a.matches("x+${n}")`).join(' || ');
-    const filters = [
-      ...Array.from({ length: 63 }, (_, n) => using(n)),
-      using(63, 64),
-      using(65),
-      using(63),
-      using(0),
-      'a == 1',
-    ];
-    const scan = compile(specOf(filters, SPARSE));
-    expect(refusedFields(scan).filter(Boolean)).toEqual(['/filters/63/filter_text', '/filters/65/filter_text']);
-    expect(scan.entries[63]!.refusal).toMatchObject({ limit: 64, given: 65 });
-    expect(problemOf(specOf(filters))).toMatchObject({ field: '/filters', limit: 64, given: 66 });
+  it.each([SPARSE, {}])('refuses no filter for the regex patterns of its neighbours: %j', (more) => {
+    const filters = Array.from({ length: 200 }, (_, n) => `a.matches("^x+${n}$")`);
+    const verdicts = verdictsOf(newWorker().compile(specOf(filters, more)), '{"a":"x199"}');
+    expect(verdicts).toEqual([...Array(199).fill(REJECTED), SELECTED]);
   });
 });
 

@@ -1,7 +1,6 @@
 /** Hundreds of views of one base, each for one tenant. */
 import { beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { cel } from '../../../../src/client/client.js';
-import { PATTERNS_PER_SCAN_MAX } from '../../../../src/core/limits/limits.js';
 import { KAFKA_ERRORS } from '../../../../src/connectors/kafka/protocol/error-codes.js';
 import { RIGHTS_TRUSTED_MS, SILENT_RIGHTS_TRUSTED_MS } from '../../../../src/views/proxy/limits.js';
 import { TopicPrograms } from '../../../../src/views/proxy/passes/topic-programs.js';
@@ -86,17 +85,18 @@ describe('600 tenants', { timeout: 120_000 }, () => {
   });
 });
 
-it('tenants with more patterns than one program can have get their records in a few passes', async () => {
+it('tenants with a pattern each get their records in shared passes', async () => {
   const [base, readers] = [stage.base(), [] as Consumer[]];
-  for (let tenant = 0; tenant <= PATTERNS_PER_SCAN_MAX; tenant++)
+  for (let tenant = 0; tenant < 70; tenant++)
     readers.push(await stage.open({ [await base.view(`t${tenant}`, cel`kind.matches(${`^t+${tenant}$`})`)]: 0 }));
   const [failures, passes] = ['noteFailure', 'notePass'].map((name) => spyOn(TopicPrograms.prototype, name));
-  while (failures.mock.calls.length === 0) {
+  await until(async () => {
     passes.mockClear();
     writeForAll(base, readers.length);
     await expectOwnRecords(base, readers);
-  }
-  expect(passes.mock.calls.length).toBeLessThan(readers.length);
+    expect(passes.mock.calls.length).toBeLessThan(readers.length);
+  });
+  expect(failures).not.toHaveBeenCalled();
 });
 
 it("a change of one view doesn't end the wait of another's reader", async () => {

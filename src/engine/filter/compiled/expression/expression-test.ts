@@ -3,7 +3,6 @@
  * inputs to the record, and turns its result into match, no match, unknown or a fault.
  */
 import { NO_ID } from '../../../codec/walker.js';
-import { FILTER_WORK_MAX } from '../../../../core/limits/expression-limits.js';
 import { windowedTextEnd } from '../../../../core/record/key-window.js';
 import { type Path, pathKey } from '../../../../core/record/path.js';
 import { MARK_KEY_LAST } from '../../../../core/record/record-marks.js';
@@ -90,7 +89,7 @@ export function expressionTest(
     const { value, isPresent } = inputOf(filter, input, parts);
     return { value: () => (known[at] ??= value()), isPresent };
   });
-  const compiled = new TermCompiler(run, inputs, deps.regex).compile(leaf.term);
+  const compiled = new TermCompiler(run, inputs, deps.regex, record).compile(leaf.term);
   // A loop frees the values that were built inside it. These inputs are cached, so they are built before any loop.
   const early = inputs.filter((_, at) => ['key', 'headers'].includes(leaf.inputs[at]!.from));
   const withEarly = (): Operand => {
@@ -110,8 +109,10 @@ export function expressionTest(
       if (truth !== MATCH && truth !== NO_MATCH) return truth;
       known[at] = truth === MATCH ? YES : NO;
     }
-    const result = run.evaluate(term, texts, leaf.workMax);
-    record.work = Math.min(record.work + leaf.workMax - run.workLeft, FILTER_WORK_MAX);
+    const workMax = Math.min(leaf.workMax, record.workLeft);
+    const result = run.evaluate(term, texts, workMax);
+    record.workLeft -= workMax - run.workLeft;
+    record.countWork(workMax - run.workLeft);
     const truth = truthOf(result, record);
     if (truth === UNKNOWN && key?.state === 'unstructured') record.mismatch = true;
     return truth;

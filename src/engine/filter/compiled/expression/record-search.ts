@@ -4,7 +4,7 @@
  * JSON is searched in its raw bytes, so a number matches as it is written. Other codecs are searched on the tape, the
  * parsed form. To report the same fault as the reference evaluator, the order is: headers, payload, key.
  */
-import { FILTER_WORK_MAX, PRINT_WORK, TERM_WORK } from '../../../../core/limits/expression-limits.js';
+import { PRINT_WORK, TERM_WORK } from '../../../../core/limits/expression-limits.js';
 import { isCompressedField, isUnknownBinary } from '../../../../core/record/compression.js';
 import { MARK_KEY_LAST } from '../../../../core/record/record-marks.js';
 import { SLOT_OBJECT, SLOT_STRING, type Slots } from '../../../../core/record/slots.js';
@@ -127,7 +127,7 @@ export class RecordSearch {
     this.workLeft = this.workMax;
     const keyStart = this.keyStart();
     const isFound = this.isInHeaders(keyStart) || this.isInPayload() || (this.workLeft >= 0 && this.isInKey(keyStart));
-    record.work = Math.min(record.work + this.workMax - this.workLeft, FILTER_WORK_MAX);
+    record.countWork(this.workMax - this.workLeft);
     record.fault = this.workLeft < 0 ? TOO_LARGE : isFound ? NO_REASON : this.unreadReason;
     if (record.fault !== NO_REASON) return FAULTED;
     return isFound ? MATCH : this.compressed === null ? NO_MATCH : this.testCompressed(this.compressed);
@@ -138,7 +138,8 @@ export class RecordSearch {
     const bytesMax = Math.min(this.workMax, deps.limits.maxPayloadBytes);
     const result = isInCompressed(this.sought, fields, deps.unpackPayload, bytesMax);
     if (typeof result === 'boolean') return result ? MATCH : NO_MATCH;
-    record.needsGuards = record.dependsOnPacked = true;
+    record.requireGuards();
+    record.dependsOnPacked = true;
     return UNKNOWN;
   }
 

@@ -14,6 +14,7 @@ import { MATCH } from '../../../../core/record/truth.js';
 import { Fault } from '../../../../core/record/verdict.js';
 import { opCode, truthOfOrder } from '../../compare.js';
 import { ComputedPatterns } from '../../text/computed-pattern.js';
+import type { WorkBudget } from '../../work-budget.js';
 import { subjectBytesMaxOf } from '../../text/pattern-bound.js';
 import type { RegexEngine } from '../../text/regex.js';
 import type { Relation } from '../../term-values.js';
@@ -68,10 +69,12 @@ export class TermCompiler {
   private readonly run: TermRun;
   private readonly inputs: readonly CompiledInput[];
   private readonly regex: RegexEngine;
+  private readonly budget: WorkBudget;
   /** For each loop around the term that is being compiled: a function that returns the loop's current element. */
   private readonly variables: CompiledTerm[] = [];
 
-  constructor(run: TermRun, inputs: readonly CompiledInput[], regex: RegexEngine) {
+  constructor(run: TermRun, inputs: readonly CompiledInput[], regex: RegexEngine, budget: WorkBudget) {
+    this.budget = budget;
     this.run = run;
     this.inputs = inputs;
     this.regex = regex;
@@ -125,7 +128,9 @@ export class TermCompiler {
       case 'matches':
         return this.matches(term);
       case 'matches_computed':
-        return this.binary(term.of, term.pattern, (text, pattern) => matchesComputed(run, this.regex, text, pattern));
+        return this.binary(term.of, term.pattern, (text, pattern) =>
+          matchesComputed(run, this.regex, this.budget, text, pattern),
+        );
       case 'not':
         return this.unary(term.of, (of) => (of.kind === BOOLEAN ? booleanOf(of === NO) : operandError(of)));
       case 'and':
@@ -271,14 +276,15 @@ export class TermCompiler {
   }
 
   private matches({ of, pattern }: TermOf<'matches'>): CompiledTerm {
-    const { run } = this;
-    const regex = this.regex.compile(pattern, false);
+    const { run, budget } = this;
+    const regex = this.regex.compile(pattern, false, true);
     const bytesMax = this.regex.subjectBytesMax ?? subjectBytesMaxOf(pattern);
     return this.unary(of, (text) => {
       const { kind, bytes, start, end } = byName(text);
       if (kind !== TEXT) return operandError(text);
       if (end - start > bytesMax || !run.spend(patternWork(end - start, bytesMax) | 0)) return IS_TOO_LARGE;
-      return booleanOf(regex.search(bytes, start, end));
+      const isFound = regex.search(bytes, start, end, budget);
+      return isFound === undefined ? IS_TOO_LARGE : booleanOf(isFound);
     });
   }
 
@@ -377,11 +383,17 @@ function conditionOf(run: TermRun, term: CompiledTerm): Operand {
 }
 
 /** Allocates. */
-function matchesComputed(run: TermRun, regex: RegexEngine, subject: Operand, written: Operand): Operand {
+function matchesComputed(
+  run: TermRun,
+  regex: RegexEngine,
+  budget: WorkBudget,
+  subject: Operand,
+  written: Operand,
+): Operand {
   const [text, pattern] = [byName(subject), byName(written)];
   if (text.kind !== TEXT || pattern.kind !== TEXT) return operandError(text, pattern);
   try {
-    run.patterns ??= new ComputedPatterns(regex, run.spendOrThrow);
+    run.patterns ??= new ComputedPatterns(regex, run.spendOrThrow, budget);
     const isFound = run.patterns.search(pattern.toConstant() as string, text.bytes.subarray(text.start, text.end));
     return isFound === undefined ? IS_MISMATCH : booleanOf(isFound);
   } catch (thrown) {

@@ -6,12 +6,13 @@
  * clause with two texts. `not` has none. A *leaf* is a single condition, such as `qty > 5`.
  */
 import type { ValueRead } from '../../../codec/schema-source.js';
+import { RECORD_WORK_MAX } from '../../../../core/limits/expression-limits.js';
 import { REGEX_SUBJECT_BYTES_FLOOR } from '../../../../core/limits/limits.js';
 import { type Path, pathKey } from '../../../../core/record/path.js';
 import { type CompareLeaf, forEachLeaf, type Leaf, type LoweredFilter, type Predicate } from '../../ir.js';
 import { conjunctsOf, mayMatchUndecided, type RequiredText, requiredTexts, textsOf } from '../../requirement.js';
 import { payloadReadsOf } from '../../term-reads.js';
-import { loneSearchOf, type SearchInput } from '../../term.js';
+import { type ExpressionLeaf, loneSearchOf, type SearchInput } from '../../term.js';
 import { expressionMayFault, isLinear } from '../expression/term-faults.js';
 
 export interface WantedText extends RequiredText {
@@ -74,19 +75,24 @@ export function joinClauses<Item>(choices: readonly (readonly (readonly Item[])[
 }
 
 /**
- * With `validate: "all"`, a record is ruled out only if it is valid and at most REGEX_SUBJECT_BYTES_FLOOR long, and no
+ * With `validate: "all"`, a record is ruled out only if it is valid and at most `faultlessSubjectBytes` long, and no
  * fault or count may be lost. So the filter must not be able to fault on such a record, and a record that lacks a clause
  * must have no mismatch that is counted (see `../../requirement.ts`).
  */
 function exactClausesOf(root: Predicate): Clause[] {
   let mayFault = false;
   const paths = new Set<string>();
+  const expressions: ExpressionLeaf[] = [];
   forEachLeaf(root, (leaf) => {
     // A Kafka header can have any length, so it may be too long for a regex.
     mayFault ||= leaf.node === 'text' && leaf.kind === 'regex' && leaf.source.from === 'header';
-    mayFault ||= leaf.node === 'expression' && expressionMayFault(leaf, REGEX_SUBJECT_BYTES_FLOOR);
+    if (leaf.node === 'expression') expressions.push(leaf);
     paths.add(leaf.node === 'compare' && leaf.source.from === 'payload' ? pathKey(leaf.source.path) : '');
   });
+  const share = RECORD_WORK_MAX / expressions.length;
+  mayFault ||= expressions.some((leaf) =>
+    expressionMayFault({ ...leaf, workMax: Math.min(leaf.workMax, share) }, REGEX_SUBJECT_BYTES_FLOOR),
+  );
   const numbers = conjunctsOf(root).flatMap((leaf) =>
     leaf.node === 'compare' && (leaf.op === 'eq' || leaf.op === 'in' || paths.size === 1) ? numberClauseOf(leaf) : [],
   );

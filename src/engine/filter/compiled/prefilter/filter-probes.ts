@@ -4,8 +4,9 @@
  * such a value in one encoding (`probes.ts`). The prefilter skips a record that has no probe of some clause.
  */
 import type { ValueRead } from '../../../codec/schema-source.js';
-import { FILTER_WORK_MAX, PRINT_WORK } from '../../../../core/limits/expression-limits.js';
+import { PRINT_WORK } from '../../../../core/limits/expression-limits.js';
 import { REGEX_SUBJECT_BYTES_FLOOR } from '../../../../core/limits/limits.js';
+import { faultlessSubjectBytes } from '../../text/pattern-bound.js';
 import { isCompressedKey } from '../../../../core/record/compression.js';
 import { MARK_KEY_LAST } from '../../../../core/record/record-marks.js';
 import { MALFORMED, type Reason, TOO_DEEP, UNKNOWN_SCHEMA } from '../../../../core/record/verdict.js';
@@ -69,7 +70,7 @@ export class FilterProbes {
     const wanted = this.clauses.flat();
     const texts = wanted.flatMap((one) => (one.kind === 'text' && one.search ? (probeOf(one, 'json') ?? []) : []));
     this.inHeaders = [...texts, ...wanted.flatMap(uuidProbesOf)];
-    const searchable = this.validates ? REGEX_SUBJECT_BYTES_FLOOR : OBVIOUS_SEARCH_BYTES_MAX / wanted.length;
+    const searchable = this.validates ? faultlessSubjectBytes(filter.root) : OBVIOUS_SEARCH_BYTES_MAX / wanted.length;
     this.payloadBytesMax = Math.min(maxPayloadBytes, searchable);
     // No byte of a header block costs a search more than PRINT_WORK.
     const work = Math.min(...this.searches.map(({ workMax }) => workMax - REGEX_SUBJECT_BYTES_FLOOR));
@@ -136,7 +137,7 @@ export class FilterProbes {
     const mayBeBeside =
       fault === UNKNOWN_SCHEMA || this.hasCompressedKey() || headersEnd - headersStart > this.headerBytesMax;
     const holds = (probes: readonly Probe[], encoding: Encoding, start: number, end: number): boolean => {
-      this.record.work = Math.min(this.record.work + probes.length * (end - start), FILTER_WORK_MAX);
+      this.record.countWork(probes.length * (end - start));
       return holdsSome(probes, encoding, Buffer.from(bytes.buffer, bytes.byteOffset + start, end - start));
     };
     if (this.inHeaders.length > 0 && (mayBeBeside || holds(this.inHeaders, 'json', headersStart, headersEnd)))

@@ -1,0 +1,126 @@
+/** All patterns and loops of a filter share one budget on a record, and a filter that exceeds it fails alone. */
+import { describe, expect, it, vi } from 'vitest';
+import { compileProgram } from '../../../../src/engine/filter/compiled/program.js';
+import { compileFilter } from '../../../../src/engine/filter/dialect/dialects.js';
+import { decodeJson } from '../../../../src/engine/codec/json/decode.js';
+import { Evaluator } from '../../../../src/engine/filter/reference/evaluate.js';
+import { programInputs } from '../../../../src/engine/scan/compile/program-inputs.js';
+import { regexEngine } from '../../../support/filter/oracle.js';
+import { beginRecord, DEFAULT_LIMITS, shown } from '../../../support/filter/program.js';
+import { randomBits } from '../../../support/filter/random-bits.js';
+import { cachedRegexEngine } from '../../../support/filter/regex-engine.js';
+import { newRunner, scanned, SteppingClock, WIDE_BOUNDS } from '../../../support/scan/scan-harness.js';
+
+// An eighth of the real budget keeps the tests short.
+vi.mock('../../../../src/core/limits/expression-limits.js', async (original) => ({
+  ...(await original<object>()),
+  RECORD_WORK_MAX: 2 ** 23,
+}));
+vi.mock('../../../../src/core/limits/regex-limits.js', async (original) => ({
+  ...(await original<object>()),
+  UNCHARGED_STEPS_MAX: 2 ** 19,
+  SEARCH_FUEL_MIN: 2 ** 18,
+}));
+
+const PATTERN = '[01]*1[01]{500}[xy]';
+const RECORD = {
+  tenant: 'a',
+  bits: randomBits(30_000),
+  some: randomBits(1700),
+  words: 'plain words '.repeat(5000),
+  parts: randomBits(30_000).match(/.{600}/g),
+  numbers: Array.from({ length: 220 }, (_, n) => n),
+  empty: Array(30_000).fill(''),
+  rule: '[01]*1[01]{30}[xy]',
+};
+const LOOP = 'numbers.exists(x, numbers.exists(y, x + y < 0))';
+const repeated = (condition: string, count: number): string => Array(count).fill(condition).join(' || ');
+const laser = (field: string): string =>
+  JSON.stringify({
+    v: 1,
+    evaluator_version: 1,
+    codec: 'json',
+    expr: { text: { field, kind: 'regex', pattern: PATTERN } },
+  });
+
+/** The verdict on which the program and the reference evaluator agree. Each has its own regex engine. */
+function agreedVerdict(text: string): string {
+  const { lowered } = compileFilter(text.startsWith('{') ? 'laser' : 'cel', text, { strict: true, regex: regexEngine });
+  const payload = Buffer.from(JSON.stringify(RECORD));
+  const program = compileProgram([lowered], programInputs(cachedRegexEngine, DEFAULT_LIMITS));
+  beginRecord(program, payload, new Uint8Array(0));
+  const outcome = program.evaluate(0);
+  const reference = new Evaluator(lowered, decodeJson, regexEngine);
+  expect(reference.evaluate({ payload, headers: () => new Map() }, DEFAULT_LIMITS)).toBe(outcome);
+  expect(program.evaluate(0)).toBe(outcome);
+  return Object.values(shown(outcome)).join(' ').trim();
+}
+
+describe('a record is too_large', () => {
+  it.each([
+    ['for one pattern', `bits.matches("${PATTERN}")`],
+    ['for a negated pattern', `!bits.matches("${PATTERN}")`],
+    ['for a pattern in another dialect', laser('bits')],
+    ['for patterns that each fit', repeated(`some.matches("${PATTERN}")`, 4)],
+    ['for loops that each fit', repeated(LOOP, 3)],
+    ['for a loop and patterns that each fit', `${LOOP} || ${repeated(`some.matches("${PATTERN}")`, 2)}`],
+    ['for a pattern in a loop', `parts.exists(p, p.matches("${PATTERN}"))`],
+    ['for a pattern from the record', '(bits + bits + bits).matches(rule)'],
+  ])('%s', (_, filter) => {
+    expect(agreedVerdict(filter)).toBe('fault too_large');
+  });
+});
+
+describe('a filter gives its result', () => {
+  it.each([
+    ['with a loop that fits', LOOP],
+    ['with a pattern that fits', `some.matches("${PATTERN}")`],
+    ['with large patterns on a long text that is easy for them', repeated(`words.matches("${PATTERN}")`, 4)],
+    ['with the same in another dialect', laser('words')],
+    ['with a large pattern on many easy texts', `empty.exists(e, e.matches("${PATTERN}"))`],
+  ])('%s', (_, filter) => {
+    expect(agreedVerdict(filter)).toBe('rejected');
+  });
+});
+
+it('the index skips no filter whose pattern may use up the budget', () => {
+  const filters = Array.from({ length: 4 }, (_, n) => {
+    const text = `missing == "t${n}" && bits.matches("${PATTERN}")`;
+    return {
+      ...compileFilter('cel', text, { strict: true, regex: regexEngine }).lowered,
+      faultPolicy: 'pass' as const,
+    };
+  });
+  const program = compileProgram(filters, programInputs(regexEngine, DEFAULT_LIMITS));
+  for (const filter of filters.keys()) program.setActive(filter, true);
+  const candidatesOn = (bits: string): number => {
+    beginRecord(program, Buffer.from(JSON.stringify({ bits })), new Uint8Array(0));
+    return program.select();
+  };
+  expect([candidatesOn('01'), candidatesOn(RECORD.bits)]).toEqual([0, 4]);
+});
+
+describe('in a scan', () => {
+  const scanOf = (texts: readonly string[], record: object, clock = new SteppingClock(0)) => {
+    const filters = texts.map((text, n) => ({ id: `f${n}`, dialect: 'cel', filter_text: text, fault_policy: 'drop' }));
+    const segments = [{ format: 'ndjson', bytes: Buffer.from(`${JSON.stringify(record)}\n`) }];
+    const request = { v: 1, source: { stream: 's', topic: 't' }, partition_id: 0, segments, filters };
+    return scanned([newRunner({ clock })], request, { framed: true, bounds: { ...WIDE_BOUNDS, timeMaxMs: 1 } });
+  };
+
+  it('only the costly filter loses the record', () => {
+    const { filters } = scanOf([`bits.matches("${PATTERN}")`, 'tenant == "a"'], RECORD);
+    expect(filters.map(({ totals }) => totals)).toMatchObject([
+      { matched: 0, dropped: 1 },
+      { matched: 1, dropped: 0 },
+    ]);
+  });
+
+  it.each([
+    ['uncharged searches', `some.matches("${PATTERN}")`, { some: randomBits(900) }],
+    ['text tests on a long record', 'words.contains("x")', { words: 'a'.repeat(64_000) }],
+  ])('a slice can end between the filters of one record: %s', (_, filter, record) => {
+    const texts = Array.from({ length: 8 }, (_, n) => `${filter.replace('x', `x${n}`)} || n == ${n}`);
+    expect(scanOf(texts, record, new SteppingClock(1)).slices).toBeGreaterThanOrEqual(4);
+  });
+});
