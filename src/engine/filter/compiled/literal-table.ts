@@ -40,6 +40,8 @@ export const UNKNOWN_VALUE = -3;
 
 const TYPED_INTEGER = SLOT_TYPED + SLOT_INTEGER;
 
+const UTF8 = new TextEncoder();
+
 /** Holds the shortest decimal of a float. */
 const SHORTEST = new Slots(1);
 
@@ -58,8 +60,10 @@ export type TableKey = Uint8Array | number | boolean;
 
 /** Making the keys takes most of a table's time. So it is a separate step, which the caller can spread over slices. */
 export function createTableKey(kind: LiteralKind, literal: Scalar): TableKey {
-  const { bytes, boolean, number, numberForm } = new CompareLiteral(literal, 'exact');
-  if (kind === 'string') return bytes;
+  // PERF: a list has thousands of texts or small integers, and a `CompareLiteral` is slow to make.
+  if (literal.kind === 'string') return UTF8.encode(literal.value);
+  if (literal.kind === 'integer' && Number.isSafeInteger(Number(literal.value))) return Number(literal.value);
+  const { boolean, number, numberForm } = new CompareLiteral(literal, 'exact');
   if (kind === 'boolean') return boolean;
   return kind === 'integer' && numberForm !== FORM_SAFE ? NaN : number;
 }
