@@ -46,6 +46,8 @@ services:
       # The only broker shares the listener's port.
       WINNOW_KAFKA_PORTS: 1=9192
       WINNOW_POOL_WORKERS: '2'
+    # Winnow divides this limit among its buffers and caches.
+    mem_limit: 1g
     ports: ['127.0.0.1:7373:7373', '127.0.0.1:9192:9192']
     volumes: ['winnow:/var/lib/winnow']
     read_only: true

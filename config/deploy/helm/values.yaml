@@ -67,7 +67,8 @@ haproxy:
     requests: { cpu: 250m, memory: 256Mi }
 
 # A pod starts one worker for each CPU that it requests, rounded up, unless you set `settings.pool.workers`.
-# docs/operating/sizing.md says what takes memory.
+# Winnow divides the memory limit among its buffers and caches (docs/operating/sizing.md). Add 256Mi for each further CPU.
+# If you remove the limit, set `settings.memory.max`, or a pod plans with half of its node's memory.
 resources:
   requests: { cpu: 2, memory: 1Gi }
   limits: { memory: 1Gi }

@@ -14,6 +14,7 @@
  * - A filter's row in the `ProgressTable` is settled (brought up to date) before any call to its `FilterPager`.
  * - Nothing is allocated for a record that no filter delivers.
  */
+import { OVERHEAD_PER_RECORD } from '../../core/limits/page-limits.js';
 import type { FrameTable } from '../../core/kernel.js';
 import { type Outcome, type Reason, REASON_NAMES } from '../../core/record/verdict.js';
 import type { Program } from '../filter/compiled/program.js';
@@ -21,14 +22,7 @@ import type { Frame } from '../segment/frame.js';
 import type { ChunkWanted } from '../source/log-chunk.js';
 import type { CompiledFilterEntry } from './compile/compile.js';
 import { addTo } from './counters.js';
-import {
-  type Ending,
-  FilterPager,
-  type FrameLocation,
-  OVERHEAD_PER_RECORD,
-  type SliceContext,
-  type Taken,
-} from './pages/filter-pager.js';
+import { type Ending, FilterPager, type FrameLocation, type SliceContext, type Taken } from './pages/filter-pager.js';
 import { REJECTED_COUNT, type ProgressTable } from './progress-table.js';
 import type { FilterChange, OpenPageState } from './task.js';
 import { WaitingFilters } from './waiting-filters.js';

@@ -11,6 +11,7 @@
  * - A record that stops a page isn't counted.
  * - The offsets and the token in a `FilterChange` belong to the last closed page.
  */
+import { OVERHEAD_PER_RECORD } from '../../../core/limits/page-limits.js';
 import { identityMembers, identityOfStamp } from '../../../core/log-identity.js';
 import { kafkaIdentityAt } from '../../../core/same-log.js';
 import { NO_REASON, type Outcome, REASON_NAMES, SCHEMA_PENDING, TOO_LARGE } from '../../../core/record/verdict.js';
@@ -366,9 +367,6 @@ export class FilterPager {
     if (context.heldBack !== undefined) change.held_back = context.heldBack;
   }
 }
-
-/** The memory that a record takes on an open page besides its bytes: its offset, its position and its fault reason. */
-export const OVERHEAD_PER_RECORD = 64;
 
 /** Returns the token from which a filter resumes. If it hasn't classified a record yet, that is its original start. */
 export function buildContinuation(

@@ -12,6 +12,7 @@
  * Invariant: nothing is allocated for a record that isn't delivered.
  */
 import { PAGE_BYTES_FIRST } from '../../../core/limits/limits.js';
+import { OFFSET_REPLY_BYTES } from '../../../core/limits/page-limits.js';
 import { type Reason, REASON_NAMES } from '../../../core/record/verdict.js';
 import type { BatchOrigin } from '../../segment/batch.js';
 import { copyToPage } from '../../segment/copy-chunk.js';
@@ -28,9 +29,6 @@ import type { OpenBatch, OpenPageState } from '../task.js';
  * of up to 64 bytes on the heap, which is far cheaper when hundreds of filters have one match each.
  */
 const PAGE_RECORDS_FIRST = 4;
-
-/** Bytes that an `offsets` reply counts for each record. */
-const OFFSET_REPLY_BYTES = 8;
 
 /** Array elements per record in `recordIndex`. */
 const RECORD_INDEX_CELLS = 2;
