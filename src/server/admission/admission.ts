@@ -23,7 +23,7 @@ export interface AdmissionCaps {
   readonly scans_per_caller?: number;
   readonly queue_per_shard: number;
   readonly inline_bytes_max: number;
-  /** The share of `memory.max` for pages. None sets no limit. */
+  /** The share of `memory.max` for pages. The default is that of 1 GiB. */
   readonly pageBytes?: number;
   /** Slices that run at once: one per worker. */
   readonly workers: number;
@@ -72,7 +72,7 @@ export function createAdmission(caps: AdmissionCaps, turnWatchers?: SemaphoreWat
   const anyShard = { holdersPerShard: Number.MAX_SAFE_INTEGER / 2, queuePerShard: 0 };
   const scans = { ...withReserve(caps.scans_total), holdersPerShard: caps.scans_per_shard };
   const tasks = withReserve(ADMISSION_QUEUE_MAX);
-  const pages = withReserve(caps.pageBytes ?? Infinity);
+  const pages = withReserve(caps.pageBytes ?? 128 * 2 ** 20);
   // The queue fits every scan, search and upload, every task and a build of columns, so it is never full.
   const turnsAwaitedMax = 3 * (scans.units + scans.reserve) + tasks.units + tasks.reserve + 1;
   return {
