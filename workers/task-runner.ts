@@ -6,6 +6,7 @@ import { PROCESS_CLOCK } from '../src/core/clock.js';
 import { resetExtraTime, withExtraTime } from '../src/core/extra-time.js';
 import { Kernel } from '../src/core/kernel.js';
 import { resetLargeRecord } from '../src/core/large-record.js';
+import { divideCacheBytes } from '../src/core/limits/compiled-limits.js';
 import { PageMemory } from '../src/core/page-memory.js';
 import { rustRegexEngine } from '../src/engine/filter/text/rust-regex.js';
 import { runChunksTask } from '../src/engine/scan/chunk-slices.js';
@@ -45,10 +46,12 @@ export function newTaskRunner(
 ): (task: WorkerTask, largeRecord?: Int32Array, extraTime?: Int32Array) => WorkerReply<unknown> {
   const stores = new Stores(setup.stores);
   const turns = setup.turns === undefined ? undefined : new Int32Array(setup.turns);
+  const caches = divideCacheBytes(setup.cacheBytes);
 
   const runner = new SliceRunner({
     clock: PROCESS_CLOCK,
-    regex: rustRegexEngine(() => setup.modules.regex),
+    caches,
+    regex: rustRegexEngine(() => setup.modules.regex, caches.regexBytes),
     kernel: setup.modules.kernel === null ? undefined : new Kernel(setup.modules.kernel),
     pageMemory: setup.pageMemory === undefined ? undefined : new PageMemory(setup.pageMemory),
     schemas: setup.schemas ?? [],

@@ -121,6 +121,7 @@ export async function startRuntime<Pool extends TaskPool>(options: RuntimeOption
     continuationKeys,
     payloadBytesMax: config.limits.max_payload_bytes,
     batchBytesMax: config.limits.batch_bytes_max,
+    cacheBytes: shares.workerCacheBytes,
     hashSecrets: hashSecretsOf(config.views?.hash_secret ?? '', triesWithSecret),
     modules,
     turns: turns.buffer,

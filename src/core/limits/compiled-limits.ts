@@ -1,12 +1,14 @@
 /**
  * Limits on a worker's caches of compiled filters, in bytes as `scan/compile/compiled-memory.ts` estimates them. Their
  * sum must stay well below WORKER_HEAP_MIB_MAX. Each cache keeps its newest entry, whatever its size.
+ * `divideCacheBytes` lowers the limits to a worker's share of `memory.max`.
  */
+import { SCHEMAS_CACHED_BYTES_MAX } from './limits.js';
 
 const MIB = 1024 * 1024;
 
 /** Single filters, for scans and the Kafka proxy. Most of them also count in the programs that they are part of. */
-export const COMPILED_FILTERS_BYTES_MAX = 80 * MIB;
+const COMPILED_FILTERS_BYTES_MAX = 80 * MIB;
 
 /**
  * Programs (sets of filters that are linked to run together) of scans and of the Kafka proxy. They are used
@@ -15,11 +17,11 @@ export const COMPILED_FILTERS_BYTES_MAX = 80 * MIB;
  */
 export const PROGRAMS_BYTES_MAX = 320 * MIB;
 
-/** The part of PROGRAMS_BYTES_MAX for scans' programs that may never be used again: new ones and superseded ones. */
-export const NEW_PROGRAMS_BYTES_MAX = 96 * MIB;
+/** The share of the program cache for scans' programs that may never be used again: new ones and superseded ones. */
+export const NEW_PROGRAMS_SHARE = 0.3;
 
 /** Lists of filters that are partly compiled, apart from the largest. They are the new programs of the next moment. */
-export const COMPILATIONS_BYTES_MAX = NEW_PROGRAMS_BYTES_MAX;
+export const COMPILATIONS_BYTES_MAX: number = NEW_PROGRAMS_SHARE * PROGRAMS_BYTES_MAX;
 
 /** If memory is short, a partly compiled list that has had no slice for this long goes first. Retries come sooner. */
 export const COMPILATION_ABANDONED_MS = 10_000;
@@ -34,7 +36,7 @@ export const COMPILE_STEP_MS_MAX = 4000;
 export const EVICTED_KEYS_MAX = 256;
 
 /** The decoded descriptions (specs) of running scans. The cache of repeated filter lists has the same limit. */
-export const DECODED_SPECS_BYTES_MAX = 32 * MIB;
+const DECODED_SPECS_BYTES_MAX = 32 * MIB;
 
 /** The entries in each cache of specs, filter lists and scan programs: the default limit of concurrent scans. */
 export const SCANS_CACHED_MAX = 64;
@@ -47,3 +49,37 @@ export const PROGRAM_IDLE_MS = 60_000;
  * the default of `rustRegexEngine`'s `memoryBytesMax`.
  */
 export const REGEX_MEMORY_BYTES_MAX = 96 * MIB;
+
+/** The characters of the keys and states of a worker's samples for hints. */
+const SAMPLES_CHARS_MAX = 4 * MIB;
+
+/** The limits of one worker's caches. */
+export interface CacheLimits {
+  readonly programBytes: number;
+  readonly compilationBytes: number;
+  readonly filterBytes: number;
+  /** For each of the two caches of specs and of lists of filters. */
+  readonly specBytes: number;
+  readonly regexBytes: number;
+  /** Bytes of source text, for each of the two caches of schemas. */
+  readonly schemaBytes: number;
+  readonly sampleChars: number;
+}
+
+/**
+ * Divides a worker's share of `memory.max`. The parts add up to more than the share, because a program's size includes
+ * its filters, and a spec's size includes its list. Regexes get much, because a list whose patterns don't fit together
+ * compiles them again for every record.
+ */
+export function divideCacheBytes(bytes = Infinity): CacheLimits {
+  const part = (share: number, max: number): number => Math.min(Math.floor(bytes * share), max);
+  return {
+    programBytes: part(5 / 8, PROGRAMS_BYTES_MAX),
+    compilationBytes: part((5 / 8) * NEW_PROGRAMS_SHARE, COMPILATIONS_BYTES_MAX),
+    filterBytes: part(5 / 16, COMPILED_FILTERS_BYTES_MAX),
+    specBytes: part(1 / 8, DECODED_SPECS_BYTES_MAX),
+    regexBytes: part(3 / 4, REGEX_MEMORY_BYTES_MAX),
+    schemaBytes: part(1 / 64, SCHEMAS_CACHED_BYTES_MAX),
+    sampleChars: part(1 / 64, SAMPLES_CHARS_MAX),
+  };
+}

@@ -15,6 +15,7 @@ import type { IdentifiedSchema, SchemaOptions } from '../codec/schema-source.js'
 import type { Clock } from '../../core/clock.js';
 import { INTERNAL_FAULT, type Problem, Refusal } from '../../core/error-codes.js';
 import type { Kernel } from '../../core/kernel.js';
+import type { CacheLimits } from '../../core/limits/compiled-limits.js';
 import { OFFSET_MAX, READ_BUFFER_BYTES } from '../../core/limits/limits.js';
 import { isMemoryExhausted } from '../../core/limits/memory-exhausted.js';
 import { HELD_PAGES_BYTES_MAX } from '../../core/limits/page-limits.js';
@@ -89,6 +90,7 @@ export interface SliceDeps {
   /** As `WorkerSetup.payloadBytesMax`. */
   readonly payloadBytesMax?: number | undefined;
   readonly hashSecrets?: HashSecrets | undefined;
+  readonly caches?: CacheLimits;
   /** Newest first. The first key signs, all of them verify. */
   readonly continuationKeys: readonly Uint8Array[];
   /**
@@ -149,7 +151,7 @@ export class SliceRunner {
   readonly compiler: ScanCompiler;
   readonly deps: SliceDeps;
   readonly cursor: FrameCursor;
-  readonly sampler: HintSampler = new HintSampler(this);
+  readonly sampler: HintSampler;
   private readonly columns: WorkerColumns | undefined;
   private readonly buffers: PageBuffers;
   readonly warnings: ScanWarnings;
@@ -174,7 +176,9 @@ export class SliceRunner {
       deps.payloadBytesMax,
       deps.schemaOptions,
       deps.hashSecrets,
+      deps.caches,
     );
+    this.sampler = new HintSampler(this, deps.caches);
     this.warnings = new ScanWarnings(this.compiler);
   }
 

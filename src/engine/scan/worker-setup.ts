@@ -16,6 +16,8 @@ export interface WorkerSetup extends SchemaSetup {
   readonly batchBytesMax?: number;
   /** The largest payload that filters read; PAYLOAD_BYTES_MAX by default. */
   readonly payloadBytesMax?: number;
+  /** The worker's share of `memory.max`, for its caches. By default, each cache has its highest limit. */
+  readonly cacheBytes?: number;
   readonly hashSecrets?: HashSecrets;
   /** `TURNS_CELLS` Int32 cells in which the main thread counts waiting tasks. Without them, no slice is extended. */
   readonly turns?: SharedArrayBuffer;

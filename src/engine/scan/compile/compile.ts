@@ -25,7 +25,12 @@ import { domainDigest } from '../../../core/digest.js';
 import { type Problem, Refusal } from '../../../core/error-codes.js';
 import type { Kernel } from '../../../core/kernel.js';
 import { withExtraTime } from '../../../core/extra-time.js';
-import { DECODED_SPECS_BYTES_MAX, PROGRAM_IDLE_MS, SCANS_CACHED_MAX } from '../../../core/limits/compiled-limits.js';
+import {
+  type CacheLimits,
+  divideCacheBytes,
+  PROGRAM_IDLE_MS,
+  SCANS_CACHED_MAX,
+} from '../../../core/limits/compiled-limits.js';
 import { SHARED_TOPICS_MAX } from '../../../core/limits/fetch-filter-limits.js';
 import { PAYLOAD_BYTES_MAX } from '../../../core/limits/limits.js';
 import { RecentlyUsed } from '../../../core/recently-used.js';
@@ -124,9 +129,9 @@ export class ScanCompiler {
   /** Holds the patterns of all of this worker's filters. */
   readonly regex: RegexEngine;
   private readonly filters: FilterCompiler;
-  private readonly scans = new RecentlyUsed<DecodedScan>(SCANS_CACHED_MAX, DECODED_SPECS_BYTES_MAX);
-  private readonly lists = new RecentlyUsed<FilterList>(SCANS_CACHED_MAX, DECODED_SPECS_BYTES_MAX);
-  private readonly programs = new ProgramCache<ScanProgram, CompiledFilterSet>();
+  private readonly scans: RecentlyUsed<DecodedScan>;
+  private readonly lists: RecentlyUsed<FilterList>;
+  private readonly programs: ProgramCache<ScanProgram, CompiledFilterSet>;
   /** For the Kafka proxy: the key of the latest program of each `FilterSetSpec.series`, to free it when replaced. */
   private readonly lastFetches = new RecentlyUsed<string>(SHARED_TOPICS_MAX, Infinity);
   private sweptAtMs = -Infinity;
@@ -152,13 +157,22 @@ export class ScanCompiler {
     maxPayloadBytes: number = PAYLOAD_BYTES_MAX,
     schemaOptions: SchemaOptions = NO_REGISTRY,
     hashSecrets?: HashSecrets,
+    caches: CacheLimits = divideCacheBytes(),
   ) {
+    this.scans = new RecentlyUsed(SCANS_CACHED_MAX, caches.specBytes);
+    this.lists = new RecentlyUsed(SCANS_CACHED_MAX, caches.specBytes);
+    this.programs = new ProgramCache(caches.programBytes);
     this.limits = { maxPayloadBytes };
-    this.schemaCache = new SchemaCache(registered, schemaOptions);
+    this.schemaCache = new SchemaCache(registered, schemaOptions, caches.schemaBytes);
     this.regex = regex;
-    this.filters = new FilterCompiler(regex, new Hiding(this.limits, kernel, hashSecrets), this.limits);
+    this.filters = new FilterCompiler(
+      regex,
+      new Hiding(this.limits, kernel, hashSecrets),
+      this.limits,
+      caches.filterBytes,
+    );
     this.clock = clock;
-    this.compilations = new Compilations(clock);
+    this.compilations = new Compilations(clock, caches.compilationBytes);
     this.isIndexed = isIndexed;
     this.kernel = kernel;
     this.tape = kernel?.tape ?? new ValueTape();

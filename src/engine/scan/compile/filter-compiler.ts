@@ -10,7 +10,6 @@ import { hash } from 'node:crypto';
 import { needsSchema } from '../../../core/codecs.js';
 import { type Problem, Refusal } from '../../../core/error-codes.js';
 import { withExtraTime } from '../../../core/extra-time.js';
-import { COMPILED_FILTERS_BYTES_MAX } from '../../../core/limits/compiled-limits.js';
 import { hidesFields, tableFormOf } from '../../../core/options/filter-options.js';
 import { RecentlyUsed } from '../../../core/recently-used.js';
 import { mapInSteps, type Steps } from '../../../core/steps.js';
@@ -58,12 +57,13 @@ const UNFILTERED: RunnableFilter = { lowered: EVERYTHING, digest: NO_DIGEST, opt
 export const REFUSED: RunnableFilter = { ...UNFILTERED, lowered: NOTHING };
 
 export class FilterCompiler {
-  private readonly cache = new RecentlyUsed<CompileResult | ListedSchemas>(Infinity, COMPILED_FILTERS_BYTES_MAX);
+  private readonly cache: RecentlyUsed<CompileResult | ListedSchemas>;
   private readonly regex: RegexEngine;
   private readonly hiding: Hiding;
   private readonly limits: EvaluationLimits;
 
-  constructor(regex: RegexEngine, hiding: Hiding, limits: EvaluationLimits) {
+  constructor(regex: RegexEngine, hiding: Hiding, limits: EvaluationLimits, cacheBytesMax: number) {
+    this.cache = new RecentlyUsed(Infinity, cacheBytesMax);
     this.regex = regex;
     this.hiding = hiding;
     this.limits = limits;

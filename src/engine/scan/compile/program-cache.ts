@@ -8,7 +8,7 @@
  */
 import {
   EVICTED_KEYS_MAX,
-  NEW_PROGRAMS_BYTES_MAX,
+  NEW_PROGRAMS_SHARE,
   PROGRAMS_BYTES_MAX,
   SCANS_CACHED_MAX,
 } from '../../../core/limits/compiled-limits.js';
@@ -41,6 +41,11 @@ export class ProgramCache<ScanProgram, FetchProgram> {
   private readonly evictedScans = new RecentlyUsed<true>(EVICTED_KEYS_MAX, Infinity);
   private uses = 0;
   private usesAtSweep = 0;
+  private readonly bytesMax: number;
+
+  constructor(bytesMax: number = PROGRAMS_BYTES_MAX) {
+    this.bytesMax = bytesMax;
+  }
 
   getScan(key: string): ScanProgram | undefined {
     return this.use(this.scans.get(key));
@@ -59,7 +64,7 @@ export class ProgramCache<ScanProgram, FetchProgram> {
     const isEstablished = this.evictedScans.has(key) || this.supersede(filterKeys);
     const makeRoom = (): void => {
       const inSmallShare = [...this.scans.values()].filter((entry) => !entry.isEstablished || entry.isSuperseded);
-      this.evict(inSmallShare, Infinity, NEW_PROGRAMS_BYTES_MAX - (isEstablished ? 0 : bytes));
+      this.evict(inSmallShare, Infinity, this.bytesMax * NEW_PROGRAMS_SHARE - (isEstablished ? 0 : bytes));
       this.makeRoom(this.scans, SCANS_CACHED_MAX, bytes);
     };
     makeRoom();
@@ -113,7 +118,7 @@ export class ProgramCache<ScanProgram, FetchProgram> {
 
   private makeRoom(entries: Entries<unknown>, countMax: number, bytes: number): void {
     if (entries.size >= countMax) this.evict([...entries.values()], countMax - 1, Infinity);
-    this.evict([...this.scans.values(), ...this.fetches.values()], Infinity, PROGRAMS_BYTES_MAX - bytes);
+    this.evict([...this.scans.values(), ...this.fetches.values()], Infinity, this.bytesMax - bytes);
   }
 
   /** Evicts until the rest of `entries` is within both bounds: superseded ones first, then the least recently used. */

@@ -109,8 +109,8 @@ export class SchemaCache {
   private registered: ReadonlyMap<number, Registered>;
   private limit: SchemaLimit | undefined;
   private readonly folderKey: string;
-  private readonly brought = new RecentlyUsed<CachedSchema>(SCHEMAS_PER_SCAN_MAX, SCHEMAS_CACHED_BYTES_MAX);
-  private readonly learned = new RecentlyUsed<Learned>(SCHEMAS_PER_SCAN_MAX, SCHEMAS_CACHED_BYTES_MAX);
+  private readonly brought: RecentlyUsed<CachedSchema>;
+  private readonly learned: RecentlyUsed<Learned>;
   private readonly fromFolder = new Map<number, Found>();
   /** Registry answers that the current task has received or used. Null: the registry has no such schema. */
   private readonly pinned = new Map<SchemaName, Pick<Learned, 'found'> | null>();
@@ -122,7 +122,13 @@ export class SchemaCache {
   /** Set when records name too many unknown schemas. Only `cached` names and ids up to `idMax` are then requested. */
   private flood: { readonly cached: ReadonlySet<string>; readonly idMax: number } | undefined;
 
-  constructor(registered: readonly IdentifiedSchema[], options: SchemaOptions = NO_REGISTRY) {
+  constructor(
+    registered: readonly IdentifiedSchema[],
+    options: SchemaOptions = NO_REGISTRY,
+    bytesMax: number = SCHEMAS_CACHED_BYTES_MAX,
+  ) {
+    this.brought = new RecentlyUsed(SCHEMAS_PER_SCAN_MAX, bytesMax);
+    this.learned = new RecentlyUsed(SCHEMAS_PER_SCAN_MAX, bytesMax);
     this.folder = new Map(registered.map((schema) => [schema.id, { ...schema }]));
     this.registered = this.folder;
     this.folderKey = domainDigest('winnow.schema-folder', JSON.stringify(registered.map(({ id, hash }) => [id, hash])));

@@ -12,6 +12,7 @@
  * - The sampler changes no counter and no progress, fetches no schema, and fails no scan.
  */
 import type { Clock } from '../../../core/clock.js';
+import { type CacheLimits, divideCacheBytes } from '../../../core/limits/compiled-limits.js';
 import { ORDINARY_PAYLOAD_BYTES } from '../../../core/limits/limits.js';
 import { Refusal } from '../../../core/error-codes.js';
 import { isMemoryExhausted } from '../../../core/limits/memory-exhausted.js';
@@ -54,9 +55,8 @@ const RARE_FIELD_RECORDS_MIN = 100;
 /** A hint is checked against new records after this time, because the producer may have been corrected. */
 const HINT_LIFETIME_MS = 60_000;
 
-/** The samples that a worker caches, and the characters of their keys and states. */
+/** The samples that a worker caches. */
 const SAMPLES_MAX = 16_384;
-const SAMPLES_CHARS_MAX = 4 * 1024 * 1024;
 
 /** One scan checks at most this many of its filters for hints. The next scan continues with the following ones. */
 const LOOKUPS_MAX = 32;
@@ -130,12 +130,13 @@ export class HintSampler {
   /** How many records were tried on a filter so far. */
   recordsSampled = 0;
   readonly #runner: Runner;
-  readonly #samples = new RecentlyUsed<Sample>(SAMPLES_MAX, SAMPLES_CHARS_MAX);
+  readonly #samples: RecentlyUsed<Sample>;
   #nextLookup = 0;
   #allowance = ALLOWANCE.max;
   #allowanceAtMs = 0;
 
-  constructor(runner: Runner) {
+  constructor(runner: Runner, { sampleChars }: CacheLimits = divideCacheBytes()) {
+    this.#samples = new RecentlyUsed(SAMPLES_MAX, sampleChars);
     this.#runner = runner;
   }
 

@@ -1,6 +1,6 @@
 /** The caches of compiled filters are bounded by estimates, so those must follow the real heap. */
 import { expect, it } from 'vitest';
-import { NEW_PROGRAMS_BYTES_MAX } from '../../../../src/core/limits/compiled-limits.js';
+import { NEW_PROGRAMS_SHARE, PROGRAMS_BYTES_MAX } from '../../../../src/core/limits/compiled-limits.js';
 import { sharedCopyOf } from '../../../../src/server/run/slice-driver.js';
 import { filterMemory, programBytes } from '../../../../src/engine/scan/compile/compiled-memory.js';
 import { noCounters } from '../../../../src/engine/scan/counters.js';
@@ -70,7 +70,7 @@ it("a running scan doesn't keep an evicted program alive, and links it again", {
   const programOf = (n: number) => compiler.compiled(`scan ${n}`, packed(specOf(n)), noCounters()).program;
   const first = new WeakRef(programOf(0));
   // Each program counts as more than 10 MB.
-  for (let n = 1; n <= NEW_PROGRAMS_BYTES_MAX / 10e6 + 1; n++) programOf(n);
+  for (let n = 1; n <= (NEW_PROGRAMS_SHARE * PROGRAMS_BYTES_MAX) / 10e6 + 1; n++) programOf(n);
   await new Promise((resolve) => setImmediate(resolve));
   gc!();
   expect(first.deref() === undefined).toBe(true);

@@ -1,11 +1,11 @@
 /** Programs that are in use stay linked, and the earlier versions of a list don't fill the worker. */
 import { expect, it } from 'vitest';
-import { NEW_PROGRAMS_BYTES_MAX, PROGRAMS_BYTES_MAX } from '../../../../src/core/limits/compiled-limits.js';
+import { NEW_PROGRAMS_SHARE, PROGRAMS_BYTES_MAX } from '../../../../src/core/limits/compiled-limits.js';
 import { finishSteps, type Steps } from '../../../../src/core/steps.js';
 import { ProgramCache } from '../../../../src/engine/scan/compile/program-cache.js';
 
 /** Two such programs exceed the share of new programs. */
-const LARGE = 0.6 * NEW_PROGRAMS_BYTES_MAX;
+const LARGE = 0.6 * NEW_PROGRAMS_SHARE * PROGRAMS_BYTES_MAX;
 
 function* linking(program: string): Steps<string> {
   yield;
