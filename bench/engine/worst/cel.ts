@@ -24,7 +24,24 @@ const ALMOST = { part: `${'a'.repeat(50_000)}b` };
 const TIME = { t: '2026-01-31T08:00:00Z' };
 const PARTS = 'FullYear Month Date DayOfMonth DayOfWeek DayOfYear Hours Minutes Seconds Milliseconds'.split(' ');
 
+/** A filter of `count` conditions, each on the whole of `s`. */
+function onText(name: string, count: number, condition: string, text: (bytes: number) => string): WorstCase {
+  return {
+    name: `${name}: ${count} × \`${condition}\``,
+    payload: (bytes) => Buffer.from(JSON.stringify({ s: text(bytes - '{"s":""}'.length) })),
+    filters: [{ dialect: 'cel', document: Array(count).fill(condition).join(' || ') }],
+  };
+}
+
+function randomBits(count: number): string {
+  let seed = 1;
+  return Array.from({ length: count }, () => ((seed = (seed * 48_271) % 2_147_483_647) >> 9) & 1).join('');
+}
+
 export const CEL_CASES: WorstCase[] = [
+  onText('large patterns', 4, 's.matches("[01]*1[01]{1000}[01]{1000}[xy]")', () => randomBits(64_000)),
+  onText('short patterns with many states', 4, 's.matches("[01]*1[01]{20}[xy]")', randomBits),
+  onText('texts that almost fit', 250, 's.contains("aaba")', (bytes) => 'a'.repeat(bytes)),
   looped('kept elements', 'a.filter(z, true)'),
   looped('lists of lists', 'a.map(z, [[z], []])'),
   looped('lists of maps', 'a.map(z, {z: z, "k": true})'),

@@ -80,10 +80,16 @@ export const COPY_WORK_FACTOR = 8;
 export const FILTER_WORK_MAX = 4 * EXPRESSION_WORK_MAX;
 
 /**
- * The work that all `expression` leaves and regexes of one filter may do together on one record, which can't be
- * interrupted (`filter/work-budget.ts`). That takes 0.3 s in a plain loop, and 0.7 s in the slowest functions.
+ * The work that all `expression` leaves, regexes and text tests of one filter may do together on one record, which can't be
+ * interrupted (`filter/work-budget.ts`). That takes 0.3 s in a plain loop, and 1 s in the slowest functions.
  */
 export const RECORD_WORK_MAX = 2 * EXPRESSION_WORK_MAX;
+
+/**
+ * A filter with more tests that read a whole text, such as `contains`, pays for their bytes from `RECORD_WORK_MAX`. More
+ * searches than this share one `EXPRESSION_WORK_MAX`. So many take at most 0.4 s for each MiB of a record.
+ */
+export const FREE_TEXT_TESTS_MAX = 16;
 
 /** For each byte that a compressed payload, key or field decompresses to. */
 export const UNPACKED_BYTE_WORK = 4;

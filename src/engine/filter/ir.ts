@@ -110,6 +110,8 @@ export interface CompareLeaf {
   readonly literals: readonly Literal[];
   readonly numbers: NumberRule;
   readonly undecided: Undecided;
+  /** As in a `TextLeaf`. */
+  readonly byteWork?: number;
 }
 
 /** Comparison of decimals or instants; the literals have been checked to parse under the coercion. */
@@ -139,6 +141,8 @@ export interface TextLeaf {
   readonly pattern: string;
   readonly caseInsensitive: boolean;
   readonly undecided: Undecided;
+  /** If set, each byte of the text costs this much work, so the leaf can fault (`text/text-work.ts`). */
+  readonly byteWork?: number;
 }
 
 /**

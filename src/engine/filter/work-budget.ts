@@ -1,5 +1,5 @@
 /**
- * The one budget that all expressions and regexes of a filter share on a record (`core/limits/expression-limits.ts`).
+ * The one budget that all expressions, regexes and text tests of a filter share on a record (`core/limits/expression-limits.ts`).
  * Both evaluators charge it alike, and no charge depends on a clock or a cache, so a verdict never does.
  */
 import { FILTER_WORK_MAX, QUICK_WORK_MAX, RECORD_WORK_MAX } from '../../core/limits/expression-limits.js';
@@ -37,6 +37,14 @@ export class WorkBudget {
     this.workLeft = QUICK_WORK_MAX;
     this.stepsLeft = QUICK_STEPS_MAX;
     this.chargedSearches = 0;
+  }
+
+  /** Returns false, and spends nothing, if the budget doesn't cover the work. */
+  spend(work: number): boolean {
+    this.countWork(work);
+    if (work > this.workLeft) return false;
+    this.workLeft -= work;
+    return true;
   }
 
   /** Adds to `work`, which stops at `FILTER_WORK_MAX`, so that it stays a small integer. */

@@ -296,8 +296,7 @@ class ScanRun {
   private describeRunningFilters(): string {
     const [first, ...others] = this.filters.running();
     if (first === undefined) return '';
-    if (others.length > 0)
-      return `${others.length + 1} filters were running. If this happens again, scan half of them at a time to find the cause.`;
+    if (others.length > 0) return `${others.length + 1} filters were running.`;
     const next = first.next_scan_offset;
     return `Filter ${JSON.stringify(first.id)} ${next === undefined ? 'at its start' : `at offset ${next}`}.`;
   }

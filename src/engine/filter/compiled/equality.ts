@@ -6,7 +6,7 @@
  * flags a mismatch. The record is therefore rejected, unless evaluation would hit a fault before the leaf:
  *
  * - Children that don't read the payload run first, so no bad payload comes before a header equality.
- * - On a valid record, only a `regex` or an expression can fault (a text may be too long, or the work too much). Such
+ * - On a valid record, only a `regex`, an expression or a leaf with `byteWork` can fault, for too much work. Such
  *   a leaf is a *hazard*. An equality that is evaluated after a hazard is not indexed. The exception is a payload
  *   equality after hazards that read no payload: those always run first, so the index tests them itself.
  * - The caller must check that the header block and the payload are valid.
@@ -27,6 +27,7 @@ import {
 } from '../ir.js';
 import { mayMatchUndecided } from '../requirement.js';
 import { type ExpressionLeaf, operandsOf, type Term, type TermInput } from '../term.js';
+import { createChargeLeaf } from '../text/text-work.js';
 import { expressionMayFault, isLinear } from './expression/term-faults.js';
 
 export type LiteralKind = Scalar['kind'];
@@ -190,7 +191,7 @@ function asDouble(literal: Literal): Literal {
   return literal.kind === 'integer' ? { kind: 'double', value: Number(literal.value) } : literal;
 }
 
-/** Returns true if the subtree may fault on a valid record: in a regex or in an expression. */
+/** Returns true if the subtree may fault on a valid record. */
 export function hasHazard(node: Predicate): boolean {
   return hazardsOf(node).length > 0;
 }
@@ -199,6 +200,7 @@ function hazardsOf(node: Predicate): Hazard[] {
   const hazards: Hazard[] = [];
   forEachLeaf(node, (leaf) => {
     if (leaf.node === 'text' && leaf.kind === 'regex') hazards.push(leaf);
+    if ('byteWork' in leaf) hazards.push(createChargeLeaf(leaf));
     if (leaf.node === 'expression' && expressionMayFault(leaf)) hazards.push(leaf);
   });
   return hazards;

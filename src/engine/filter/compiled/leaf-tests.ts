@@ -25,7 +25,7 @@ import { decimalLiteral, instantLiteral } from '../coerce.js';
 import { ABOVE, BELOW, opCode, type Order, truthOfOrder } from '../compare.js';
 import type { CoerceLeaf, ConstantLeaf, PresenceLeaf, TextLeaf, TimestampFormat, Undecided } from '../ir.js';
 import type { RegexEngine } from '../text/regex.js';
-import { compileText, TEXT_TOO_LARGE, TEXT_YES } from '../text/text.js';
+import { compileTextLeaf, TEXT_TOO_LARGE, TEXT_YES } from '../text/text.js';
 import { NULL, type Operand, TEXT } from './expression/operand.js';
 import { byName } from './expression/typed-operands.js';
 import { FAULTED, isSet, type SlotSource, type Texts } from './record.js';
@@ -75,7 +75,7 @@ export function textTest(
   regex: RegexEngine,
   readTyped?: TypedReader,
 ): Test {
-  const matcher = compileText(leaf.kind, leaf.pattern, leaf.caseInsensitive, regex, true);
+  const matcher = compileTextLeaf(leaf, regex, true);
   const { record, slots, texts } = source;
   const { kinds } = slots;
   const { undecided } = leaf;

@@ -51,6 +51,7 @@ import {
 } from '../ir.js';
 import { createSchemaFinder } from '../listed-schemas.js';
 import { deriveRequirement } from '../requirement.js';
+import { createChargeLeaf } from '../text/text-work.js';
 import { compareTest } from './compare-tests.js';
 import type { FamilySchema, ProgramDeps } from './deps.js';
 import { equalitiesOf, isQuickOnHeaders } from './equality.js';
@@ -299,8 +300,12 @@ function compileLeaf(filter: LoweredFilter, node: Leaf, parts: ProgramParts): Te
   const onTape = (leaf: ValueLeaf) => parts.tapeTests.test(filter, leaf);
   const typed = (leaf: ValueLeaf) => parts.typedOf(filter, leaf.source);
   switch (node.node) {
-    case 'compare':
-      return needsTape(node) ? onTape(node) : compareTest(...slotOfLeaf(node), node, typed(node));
+    case 'compare': {
+      const test = needsTape(node) ? onTape(node) : compareTest(...slotOfLeaf(node), node, typed(node));
+      if (node.byteWork === undefined) return test;
+      const charge = compileLeaf(filter, createChargeLeaf(node), parts);
+      return () => (charge() === FAULTED ? FAULTED : test());
+    }
     case 'coerce':
       return coerceTest(...slotOfLeaf(node), node);
     case 'presence':

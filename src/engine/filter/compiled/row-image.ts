@@ -14,6 +14,7 @@ import {
   type EvaluationLimits,
   forEachLeaf,
   headerFirst,
+  type CompareLeaf,
   type Leaf,
   limitsFor,
   type LoweredFilter,
@@ -22,6 +23,7 @@ import {
   type TextLeaf,
 } from '../ir.js';
 import { quickSubjectBytesOf } from '../text/pattern-bound.js';
+import { byteWorkOf } from '../text/text-work.js';
 import { findRequiredLiterals } from '../text/pattern-literals.js';
 import { type Equality, equalitiesOf, equalityOf, literalKey } from './equality.js';
 import type { Payload } from './payloads.js';
@@ -39,7 +41,7 @@ const NODE_MAY_FAULT = 5;
 /** The filters in a group. Each has one bit of a 32-bit result. */
 const GROUP_FILTERS = 32;
 
-/** On a valid payload, leaves of these kinds and sources fault only in a regex. Any other leaf may fault. */
+/** On a valid payload, leaves of these kinds and sources fault only for too much work. Any other leaf may fault. */
 const KNOWN_LEAVES: ReadonlySet<string> = new Set(['compare', 'coerce', 'presence', 'text', 'some', 'constant']);
 const KNOWN_SOURCES: ReadonlySet<string> = new Set(['payload', 'within', 'element']);
 
@@ -108,7 +110,7 @@ export function mayFault(predicate: Predicate): boolean {
   forEachLeaf(predicate, (leaf) => {
     if (leaf.node === 'expression') found ||= expressionMayFault(leaf);
     else found ||= !KNOWN_LEAVES.has(leaf.node) || !KNOWN_SOURCES.has(leaf.source.from);
-    found ||= leaf.node === 'text' && leaf.kind === 'regex';
+    found ||= (leaf.node === 'text' && leaf.kind === 'regex') || byteWorkOf(leaf) > 0;
     found ||= leaf.node === 'some' && leaf.where !== null && mayFault(leaf.where);
   });
   return found;
@@ -174,7 +176,9 @@ class ImageWriter {
         // Not with `candidates`: the prefilter adapts to the evaluated records, so skipping would change `unvalidated`.
         return node.node === 'text' && node.kind === 'regex' && filter.validate !== 'candidates'
           ? this.regexWords(node, payload)
-          : [this.leafWord(node, payload)];
+          : byteWorkOf(node) > 0 && filter.validate !== 'candidates'
+            ? this.chargedWords(node as TextLeaf | CompareLeaf, payload)
+            : [this.leafWord(node, payload)];
     }
   }
 
@@ -188,6 +192,11 @@ class ImageWriter {
     return choices.length === 0
       ? [NODE_MAY_FAULT]
       : [NODE_ALL + 8 * (choices.length + 1), ...conditions, NODE_MAY_FAULT];
+  }
+
+  /** The kernel rejects only short texts, on which a charged leaf can't fault. */
+  private chargedWords({ byteWork: _byteWork, ...free }: TextLeaf | CompareLeaf, payload: Payload): number[] {
+    return [NODE_ALL + 8 * 2, this.leafWord(free, payload), NODE_MAY_FAULT];
   }
 
   private leafWord(leaf: Leaf, payload: Payload): number {

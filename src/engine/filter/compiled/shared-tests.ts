@@ -23,7 +23,13 @@ export function hazardTest(filter: LoweredFilter, leaf: Hazard, parts: ProgramPa
   const compile = (): CompiledRegex => ({ search: () => false });
   const { subjectBytesMax = quickSubjectBytesOf(leaf.pattern) } = parts.deps.regex;
   const regex = { subjectBytesMax, compile, compileBriefly: compile };
-  return textTest(source, slot, leaf, regex, parts.typedOf(filter, leaf.source));
+  const test = textTest(source, slot, leaf, regex, parts.typedOf(filter, leaf.source));
+  const { record } = parts;
+  return () => {
+    if (record.work > QUICK_WORK_MAX) return FAULTED;
+    record.refillForQuickTest();
+    return test();
+  };
 }
 
 /** Like `expressionTest`, but with the budget of a quick test. */

@@ -50,9 +50,10 @@ import {
 } from '../ir.js';
 import { orderAtoms, type Relation, relationHolds } from '../term-values.js';
 import { byName, comparedAs, isAtom, isNamed } from '../typed-values.js';
+import { createChargeLeaf } from '../text/text-work.js';
 import type { WorkBudget } from '../work-budget.js';
 import type { RegexEngine } from '../text/regex.js';
-import { compileText, TEXT_TOO_LARGE, TEXT_YES } from '../text/text.js';
+import { compileTextLeaf, TEXT_TOO_LARGE, TEXT_YES } from '../text/text.js';
 import type { TextMatcher } from '../text/text.js';
 import { isSameNumber, isDeepEqual, someElement } from './evaluate-element.js';
 
@@ -76,12 +77,15 @@ export function leafJudge(leaf: ValueLeaf, regex: RegexEngine): LeafJudge {
   switch (leaf.node) {
     case 'presence':
       return (subject) => decided((subject !== undefined && subject !== UNSET) === leaf.wanted);
-    case 'compare':
-      return (subject) => judgeComparison(leaf, subject);
+    case 'compare': {
+      const charge = leaf.byteWork === undefined ? undefined : leafJudge(createChargeLeaf(leaf), regex);
+      return (subject, budget) =>
+        charge?.(subject, budget) === SUBJECT_TOO_LARGE ? SUBJECT_TOO_LARGE : judgeComparison(leaf, subject);
+    }
     case 'coerce':
       return coercedJudge(leaf);
     case 'text': {
-      const matcher = compileText(leaf.kind, leaf.pattern, leaf.caseInsensitive, regex);
+      const matcher = compileTextLeaf(leaf, regex);
       return (subject, budget) => judgeText(leaf, matcher, unwrapped(subject), budget);
     }
     case 'some':

@@ -14,6 +14,7 @@
  * never an exception. The caller supplies decoders and headers, so this folder knows no segment format.
  */
 import type { PayloadDecoders, RecordDecoders } from '../../codec/schema-decoders.js';
+import { withExtraTime } from '../../../core/extra-time.js';
 import { MATCH, negate, NO_MATCH, type Truth, UNKNOWN } from '../../../core/record/truth.js';
 import {
   FAULT,
@@ -144,7 +145,10 @@ export class Evaluator {
 
   /** Evaluates one leaf, and flags any mismatch in `values`. */
   truthOfLeaf(leaf: Leaf, values: RecordValues): Truth | Unjudged {
-    const truth = leaf.node === 'expression' ? this.#truthOfExpression(leaf, values) : this.#truthOfTest(leaf, values);
+    // The work budget is sized for the fast program, and this evaluator takes several times as long to use it up.
+    const truth = withExtraTime(() =>
+      leaf.node === 'expression' ? this.#truthOfExpression(leaf, values) : this.#truthOfTest(leaf, values),
+    );
     if (isUnjudged(truth)) return truth;
     // A leaf that reads an encrypted field can't be evaluated. The exception is a `search()` that found its text
     // elsewhere in the record (docs/contract/schema-payloads.md §6).

@@ -32,7 +32,7 @@ const COPY_BY_LOOP_BYTES_MAX = 128;
 
 interface Exports {
   readonly memory: WebAssembly.Memory;
-  readonly [STACK_POINTER]: WebAssembly.Global;
+  readonly [STACK_POINTER]: { value: number };
   readonly __wbindgen_export_2: WebAssembly.Table;
   readonly __wbindgen_start: () => void;
   readonly __wbindgen_malloc: (length: number, align: number) => number;
@@ -70,7 +70,7 @@ export class RegexInstance {
     exports.__wbindgen_start();
     // The first reference grows the table. Without it in `#initialData`, the table would grow after each reset.
     exports.__externref_table_dealloc(exports.__externref_table_alloc());
-    this.#stackStart = exports[STACK_POINTER].value as number;
+    this.#stackStart = exports[STACK_POINTER].value;
     const top = this.#view()[CELLS.top >> 2]!;
     this.#initialData = this.#bytes.slice(this.#stackStart, top);
   }

@@ -8,7 +8,7 @@
  * The subject must be valid UTF-8. For a given pattern, every kind takes time linear in the subject; `text-search.ts`
  * and `text-glob.ts` give the exact bounds. Matching allocates nothing except that lowercased copy.
  */
-import type { TextKind } from '../ir.js';
+import type { TextKind, TextLeaf } from '../ir.js';
 import type { WorkBudget } from '../work-budget.js';
 import type { CompiledRegex, RegexEngine } from './regex.js';
 import { subjectBytesMaxOf } from './pattern-bound.js';
@@ -17,13 +17,13 @@ import { LiteralSearch, LOWER_ASCII, SAME_BYTES } from './text-search.js';
 
 export const TEXT_NO = 0;
 export const TEXT_YES = 1;
-/** The subject of a `regex` is too long, or its search is over budget. The record becomes a `too_large` fault. */
+/** The subject of a `regex` is too long, or the match is over budget. The record becomes a `too_large` fault. */
 export const TEXT_TOO_LARGE = 2;
 
 export type TextAnswer = 0 | 1 | 2;
 
 export interface TextMatcher {
-  /** Matches the valid UTF-8 in `bytes[start, end)`. Only `regex` uses `budget`, and can return TEXT_TOO_LARGE. */
+  /** Matches the valid UTF-8 in `bytes[start, end)`. Only a regex or a charged match uses `budget`, and can fault. */
   match(bytes: Uint8Array, start: number, end: number, budget?: WorkBudget): TextAnswer;
 }
 
@@ -50,6 +50,17 @@ export function compileText(
   }
   if (!caseInsensitive) return literalMatcher(kind, pattern);
   return new Lowered(literalTest(kind, pattern.toLowerCase(), LOWER_ASCII));
+}
+
+/** Like `compileText`, for a leaf. Charges the leaf's `byteWork`. */
+export function compileTextLeaf(leaf: TextLeaf, regex: RegexEngine, isValidated: boolean = false): TextMatcher {
+  const { kind, pattern, caseInsensitive, byteWork } = leaf;
+  const matcher = compileText(kind, pattern, caseInsensitive, regex, isValidated);
+  if (byteWork === undefined) return matcher;
+  return {
+    match: (bytes, start, end, budget) =>
+      budget?.spend(byteWork * (end - start)) === false ? TEXT_TOO_LARGE : matcher.match(bytes, start, end),
+  };
 }
 
 /** Compiles a case-sensitive literal match. The comparison operators `contains` and `prefix` use it too. */

@@ -11,37 +11,35 @@ import { randomBits } from '../../../support/filter/random-bits.js';
 import { cachedRegexEngine } from '../../../support/filter/regex-engine.js';
 import { newRunner, scanned, SteppingClock, WIDE_BOUNDS } from '../../../support/scan/scan-harness.js';
 
-// An eighth of the real budget keeps the tests short.
+// A sixteenth of the real budget keeps the tests short.
 vi.mock('../../../../src/core/limits/expression-limits.js', async (original) => ({
   ...(await original<object>()),
-  RECORD_WORK_MAX: 2 ** 23,
+  RECORD_WORK_MAX: 2 ** 22,
 }));
 vi.mock('../../../../src/core/limits/regex-limits.js', async (original) => ({
   ...(await original<object>()),
-  UNCHARGED_STEPS_MAX: 2 ** 19,
-  SEARCH_FUEL_MIN: 2 ** 18,
+  UNCHARGED_STEPS_MAX: 2 ** 18,
+  SEARCH_FUEL_MIN: 2 ** 17,
 }));
 
 const PATTERN = '[01]*1[01]{500}[xy]';
 const RECORD = {
   tenant: 'a',
   bits: randomBits(30_000),
-  some: randomBits(1700),
+  some: randomBits(1100),
   words: 'plain words '.repeat(5000),
+  padding: 'p'.repeat(50_000),
   parts: randomBits(30_000).match(/.{600}/g),
-  numbers: Array.from({ length: 220 }, (_, n) => n),
-  empty: Array(30_000).fill(''),
+  numbers: Array.from({ length: 155 }, (_, n) => n),
+  empty: Array(10_000).fill(''),
   rule: '[01]*1[01]{30}[xy]',
 };
 const LOOP = 'numbers.exists(x, numbers.exists(y, x + y < 0))';
 const repeated = (condition: string, count: number): string => Array(count).fill(condition).join(' || ');
-const laser = (field: string): string =>
-  JSON.stringify({
-    v: 1,
-    evaluator_version: 1,
-    codec: 'json',
-    expr: { text: { field, kind: 'regex', pattern: PATTERN } },
-  });
+const inLaser = (expr: object): string => JSON.stringify({ v: 1, evaluator_version: 1, codec: 'json', expr });
+const laser = (field: string): string => inLaser({ text: { field, kind: 'regex', pattern: PATTERN } });
+const anyOf = (count: number, leaf: object): string => inLaser({ any: Array(count).fill(leaf) });
+const CONTAINS = { pred: { field: 'words', op: 'contains', value: { kind: 'string', value: 'x' } } };
 
 /** The verdict on which the program and the reference evaluator agree. Each has its own regex engine. */
 function agreedVerdict(text: string): string {
@@ -65,6 +63,14 @@ describe('a record is too_large', () => {
     ['for loops that each fit', repeated(LOOP, 3)],
     ['for a loop and patterns that each fit', `${LOOP} || ${repeated(`some.matches("${PATTERN}")`, 2)}`],
     ['for a pattern in a loop', `parts.exists(p, p.matches("${PATTERN}"))`],
+    ['for many text tests', repeated('words.contains("x")', 80)],
+    ['for many comparisons that search a text', anyOf(80, CONTAINS)],
+    [
+      'for tests that ignore case',
+      anyOf(40, { text: { field: 'words', kind: 'contains', pattern: 'x', case_insensitive: true } }),
+    ],
+    ['for long globs', anyOf(3, { text: { field: 'words', kind: 'glob', pattern: `*${'x?'.repeat(500)}*` } })],
+    ['for many searches', repeated('search("x")', 250)],
     ['for a pattern from the record', '(bits + bits + bits).matches(rule)'],
   ])('%s', (_, filter) => {
     expect(agreedVerdict(filter)).toBe('fault too_large');
@@ -74,6 +80,7 @@ describe('a record is too_large', () => {
 describe('a filter gives its result', () => {
   it.each([
     ['with a loop that fits', LOOP],
+    ['with many text tests on a short text', repeated('some.contains("x")', 250)],
     ['with a pattern that fits', `some.matches("${PATTERN}")`],
     ['with large patterns on a long text that is easy for them', repeated(`words.matches("${PATTERN}")`, 4)],
     ['with the same in another dialect', laser('words')],
@@ -83,9 +90,12 @@ describe('a filter gives its result', () => {
   });
 });
 
-it('the index skips no filter whose pattern may use up the budget', () => {
+it.each([
+  ['a pattern', `bits.matches("${PATTERN}")`],
+  ['text tests', repeated('bits.contains("x")', 250)],
+])('the index skips no filter that may use up its budget in %s', (_, costly) => {
   const filters = Array.from({ length: 4 }, (_, n) => {
-    const text = `missing == "t${n}" && bits.matches("${PATTERN}")`;
+    const text = `missing == "t${n}" && (${costly})`;
     return {
       ...compileFilter('cel', text, { strict: true, regex: regexEngine }).lowered,
       faultPolicy: 'pass' as const,
@@ -98,6 +108,18 @@ it('the index skips no filter whose pattern may use up the budget', () => {
     return program.select();
   };
   expect([candidatesOn('01'), candidatesOn(RECORD.bits)]).toEqual([0, 4]);
+});
+
+it('the kernel rejects no record on which many text tests are over budget', () => {
+  const text = `(${repeated('words.contains("x")', 80)}) && tenant == "other"`;
+  const filters = [{ id: 'f', dialect: 'cel', filter_text: text, fault_policy: 'drop' }];
+  const lines = [...Array(300).fill({ words: 'short', tenant: 'a' }), { words: RECORD.words, tenant: 'a' }];
+  const segments = [{ format: 'ndjson', bytes: Buffer.from(lines.map((one) => `${JSON.stringify(one)}\n`).join('')) }];
+  const request = { v: 1, source: { stream: 's', topic: 't' }, partition_id: 0, segments, filters };
+  expect(scanned([newRunner()], request, { framed: true }).filters[0]!.totals).toMatchObject({
+    examined: 301,
+    dropped: 1,
+  });
 });
 
 describe('in a scan', () => {
@@ -117,7 +139,7 @@ describe('in a scan', () => {
   });
 
   it.each([
-    ['uncharged searches', `some.matches("${PATTERN}")`, { some: randomBits(900) }],
+    ['uncharged searches', `some.matches("${PATTERN}")`, { some: randomBits(512) }],
     ['text tests on a long record', 'words.contains("x")', { words: 'a'.repeat(64_000) }],
   ])('a slice can end between the filters of one record: %s', (_, filter, record) => {
     const texts = Array.from({ length: 8 }, (_, n) => `${filter.replace('x', `x${n}`)} || n == ${n}`);

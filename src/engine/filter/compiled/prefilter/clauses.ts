@@ -13,6 +13,7 @@ import { type CompareLeaf, forEachLeaf, type Leaf, type LoweredFilter, type Pred
 import { conjunctsOf, mayMatchUndecided, type RequiredText, requiredTexts, textsOf } from '../../requirement.js';
 import { payloadReadsOf } from '../../term-reads.js';
 import { type ExpressionLeaf, loneSearchOf, type SearchInput } from '../../term.js';
+import { byteWorkOf } from '../../text/text-work.js';
 import { expressionMayFault, isLinear } from '../expression/term-faults.js';
 
 export interface WantedText extends RequiredText {
@@ -81,15 +82,19 @@ export function joinClauses<Item>(choices: readonly (readonly (readonly Item[])[
  */
 function exactClausesOf(root: Predicate): Clause[] {
   let mayFault = false;
+  let workLeft = RECORD_WORK_MAX;
   const paths = new Set<string>();
   const expressions: ExpressionLeaf[] = [];
   forEachLeaf(root, (leaf) => {
-    // A Kafka header can have any length, so it may be too long for a regex.
-    mayFault ||= leaf.node === 'text' && leaf.kind === 'regex' && leaf.source.from === 'header';
+    // A Kafka header can have any length, so it may be too long for a regex or a charged leaf.
+    const isCostly = (leaf.node === 'text' && leaf.kind === 'regex') || byteWorkOf(leaf) > 0;
+    mayFault ||= isCostly && leaf.node !== 'expression' && leaf.source.from === 'header';
+    workLeft -= byteWorkOf(leaf) * REGEX_SUBJECT_BYTES_FLOOR;
     if (leaf.node === 'expression') expressions.push(leaf);
     paths.add(leaf.node === 'compare' && leaf.source.from === 'payload' ? pathKey(leaf.source.path) : '');
   });
-  const share = RECORD_WORK_MAX / expressions.length;
+  const share = workLeft / expressions.length;
+  mayFault ||= workLeft < 0;
   mayFault ||= expressions.some((leaf) =>
     expressionMayFault({ ...leaf, workMax: Math.min(leaf.workMax, share) }, REGEX_SUBJECT_BYTES_FLOOR),
   );

@@ -11,12 +11,17 @@
  *
  * The one exception is `payload == null`, for which a missing payload (a tombstone) is null.
  */
-import { FILTER_WORK_MAX } from '../../../../core/limits/expression-limits.js';
+import {
+  EXPRESSION_WORK_MAX,
+  FILTER_WORK_MAX,
+  FREE_TEXT_TESTS_MAX,
+} from '../../../../core/limits/expression-limits.js';
 import { MATCH, NO_MATCH, UNKNOWN } from '../../../../core/record/truth.js';
 import { textTestOf } from '../../functions/table.js';
 import type { CompareLeaf, NumberRule, Predicate, Scalar, Undecided, ValueLeaf, ValueSource } from '../../ir.js';
 import { isNumber, MIRRORED, type Relation } from '../../term-values.js';
 import { loneSearchOf, type TermInput } from '../../term.js';
+import { priceTextTests } from '../../text/text-work.js';
 import { expressionLeaf, inputOf, soughtInput } from './lower-term.js';
 import type { Patterns } from './patterns.js';
 import { type CelNode, isPayload, type LiteralValue, type NodeOf, RELATIONS, textOf } from './tree.js';
@@ -46,12 +51,14 @@ export function lowerCel(tree: CelNode, patterns: Patterns, isVersion1: boolean 
   const root = lower(tree);
   const leaves = [...origins.keys()].filter((predicate) => predicate.node === 'expression');
   const searches = leaves.flatMap(({ inputs }) => inputs.filter((input) => input.from === 'search'));
-  shareWork([...leaves.filter((leaf) => loneSearchOf(leaf) === undefined), ...searches]);
+  shareWork([...leaves.filter((leaf) => loneSearchOf(leaf) === undefined), ...searches], FILTER_WORK_MAX);
+  if (searches.length > FREE_TEXT_TESTS_MAX) shareWork(searches, EXPRESSION_WORK_MAX);
+  priceTextTests(root);
   return { root, origins };
 }
 
-function shareWork(leaves: readonly { workMax: number }[]): void {
-  for (const leaf of leaves) leaf.workMax = Math.min(leaf.workMax, Math.floor(FILTER_WORK_MAX / leaves.length));
+function shareWork(leaves: readonly { workMax: number }[], work: number): void {
+  for (const leaf of leaves) leaf.workMax = Math.min(leaf.workMax, Math.floor(work / leaves.length));
 }
 
 function flagLeaf(node: CelNode): CompareLeaf | undefined {

@@ -14,6 +14,7 @@
 import { DEPTH_MAX, PAYLOAD_BYTES_CEILING } from '../../../../core/limits/limits.js';
 import { MATCH, NO_MATCH, UNKNOWN, negate } from '../../../../core/record/truth.js';
 import type { ValueLeaf, LoweredFilter, Predicate, Scalar, Undecided, ValueSource } from '../../ir.js';
+import { priceTextTests } from '../../text/text-work.js';
 import type { Comparison, LaserFilter, ParsedLaserNode, LeafNode, PathRef, ScalarLiteral, TextMatch } from './tree.js';
 
 const UNDECIDED: Undecided = { missing: UNKNOWN, nullValue: UNKNOWN, incomparable: UNKNOWN, flagsMismatch: true };
@@ -27,6 +28,8 @@ const DIFFERS_FROM_NULL: Undecided = {
 
 /** The runnable form of a validated filter. */
 export function lowerLaser(filter: LaserFilter, digest: string): LoweredFilter {
+  const root = lowerNode(filter.expr);
+  priceTextTests(root);
   return {
     digest,
     codec: filter.codec,
@@ -37,7 +40,7 @@ export function lowerLaser(filter: LaserFilter, digest: string): LoweredFilter {
     payloadBytesMax: PAYLOAD_BYTES_CEILING,
     depthMax: DEPTH_MAX,
     heedsHeaders: true,
-    root: lowerNode(filter.expr),
+    root,
   };
 }
 
