@@ -76,7 +76,7 @@ groups:
             winnow_view_drifted > min_over_time(winnow_view_drifted[1h]) or winnow_group_drifted > min_over_time(winnow_group_drifted[1h])
           ), "field", "another", "", "")
           or max without (instance, pod, code, state) (
-            (winnow_view_conditions{code=~"schema_drift|column_changed|old_row_unsure"} or winnow_groups{state="drifted"}) > 0
+            (winnow_view_conditions{code="schema_drift"} or winnow_groups{state="drifted"}) > 0
             unless on (job, instance) (winnow_view_drifted or winnow_group_drifted)
           )
         for: 5m

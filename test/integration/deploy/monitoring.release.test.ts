@@ -8,7 +8,7 @@ import { cel } from '../../../src/client/client.js';
 import { makeIdentity } from '../../support/certificates.js';
 import { freePorts } from '../../support/free-ports.js';
 import { sharedBroker } from '../../support/kafka/shared-broker.js';
-import { eventually, Scene } from '../listener/scene.js';
+import { eventually, FILTER, Scene } from '../listener/scene.js';
 
 const ALERTS = resolve('config/deploy/alerts.yaml');
 const CASES = 'test/integration/deploy/alert-cases.yaml';
@@ -57,7 +57,9 @@ describe('a Prometheus that scrapes a view and a group, each stuck at a broken r
     const options = [`--config.file=${file}`, `--web.listen-address=${address}`, `--storage.tsdb.path=${file}.data`];
     prometheus = spawn('prometheus', options, { stdio: 'ignore' });
     const topic = await scene.topic();
-    const [view, group] = [await scene.view(topic), await scene.group(topic, 'billing')];
+    // The default codec would read the record that is labelled as CBOR, instead of leaving it out.
+    const filter = { ...FILTER, codec: 'json' } as const;
+    const [view, group] = [await scene.view(topic, filter), await scene.group(topic, 'billing', filter)];
     names = { topic: topic.name, view: view.name, group };
     await scene.write(topic, 'x..x');
     scene.open('java', view, { group: 'audit' });
