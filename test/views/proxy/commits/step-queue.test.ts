@@ -14,7 +14,7 @@ async function queueSteps(batchMs: number): Promise<{ answered: number; tookMs: 
   const late = () => Promise.reject(new Refusal({ code: 'catalog_unavailable', detail: 'The catalog is late.' }));
   const withStarts = (work) => Promise.race([work({ run }), time.sleep(CATALOG_ANSWER_MS_MAX).then(late)]);
   const keeper = new GroupKeeper({ policies: { withStarts } });
-  const [startMs, steps] = [time.nowMs, Array(10 * NOTE_STEPS_AT_ONCE).fill({})];
+  const [startMs, steps] = [time.nowMs, Array.from({ length: 10 * NOTE_STEPS_AT_ONCE }, () => ({}))];
   let results = [];
   await time.run(async () => {
     results = await Promise.all(steps.map((step) => keeper.unlessStalled(keeper.run(step))));
