@@ -189,6 +189,7 @@ export class FetchFilter implements FiltersFetches {
       const reply = await this.turns.run([...passes.keys()]);
       for (const [index, [pass, owner]] of [...passes].entries()) {
         const answer = 'ok' in reply ? reply.ok.passes[index] : reply;
+        if (reply.paused && answer === undefined) pass.program.noteCompiling(this.options.clock.nowMs());
         // The turn was over before this pass.
         if (answer === undefined) continue;
         if ('problem' in answer) this.takeFailure(pass, owner, answer.problem, 'ok' in reply ? undefined : passes.size);

@@ -48,6 +48,14 @@ export class SharedProgram {
     return numbers.size < PROGRAM_COOLDOWN_FILTERS_MIN || nowMs >= atMs + numbers.size * PROGRAM_COOLDOWN_MS_PER_FILTER;
   }
 
+  /**
+   * Restarts the cooldown, because a worker is still compiling. Otherwise filters that keep arriving could replace the
+   * program each time before a worker has linked it.
+   */
+  noteCompiling(nowMs: number): void {
+    this.#compiled &&= { ...this.#compiled, atMs: nowMs };
+  }
+
   /** The filter must not be a member yet. */
   add(filter: PlannedFilter): void {
     this.#members.add(filter);

@@ -80,6 +80,7 @@ export class ViewPasses {
         const replies = readViewReply(reply.ok);
         discard(reply.ok.small);
         const nowMs = this.#clock.nowMs();
+        if (reply.paused) passes[replies.length]!.program.noteCompiling(nowMs);
         return passes.map((pass, index) => outcomeOf(pass, replies[index], nowMs));
       });
     } catch (thrown) {

@@ -321,11 +321,14 @@ describe('sharing', () => {
 
   test('sharers that an overdue turn left in the middle of a record lose nothing', async () => {
     const { stage, read, passes } = await atTheEnd('n > 0', 'n > 1', 'n > 2');
-    const log = [kafkaBatch({ baseOffset: 1, records: [{ value: `{"n":3${' '.repeat(300_000)}}` }] })];
-    stage.onTask = () => void (stage.clock.stepMs = WIDE_BOUNDS.timeMaxMs);
+    // Both workers link the program first, or the overdue turn would end before its pass.
+    for (const from of [1, 2]) await Promise.all([0, 1, 2].map((group) => read(group, from, [batch(from, '0')])));
+    stage.tasks.length = 0;
+    const log = [kafkaBatch({ baseOffset: 3, records: [{ value: `{"n":3${' '.repeat(300_000)}}` }] })];
+    stage.onTask = () => void (stage.clock.stepMs = stage.tasks.length === 1 ? WIDE_BOUNDS.timeMaxMs : 0);
     for (const group of [0, 1, 2]) {
       stage.clock.stepMs = 0;
-      expect(await read(group, 1, log)).toEqual([1]);
+      expect(await read(group, 3, log)).toEqual([3]);
     }
     expect(passes()[0]).toBe(3);
     expect(passes().length).toBeGreaterThan(1);

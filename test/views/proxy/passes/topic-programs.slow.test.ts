@@ -72,6 +72,14 @@ describe('new filters', () => {
     topic.nowMs += 2000;
     expect(topic.round(filters)).toEqual([1100]);
   });
+
+  it("don't replace a program that a worker is still compiling", () => {
+    const [program, filters] = [new SharedProgram(), tenants(100)];
+    for (const filter of filters) program.add(filter);
+    program.programFor(filters, 0);
+    program.noteCompiling(5000);
+    expect([program.isOpen(5050), program.isOpen(5100)]).toEqual([false, true]);
+  });
 });
 
 it.each([
