@@ -12,6 +12,8 @@ updates:
     ignore:
       # The types must be those of the oldest supported Node.
       - { dependency-name: '@types/node', update-types: ['version-update:semver-major'] }
+      # workers/regex-patch.ts fits only one binary.
+      - { dependency-name: rregex }
       # TypeDoc and the mutation tests use the API of TypeScript 6.
       - { dependency-name: typescript, update-types: ['version-update:semver-major'] }
 

@@ -46,7 +46,8 @@ export const PROGRAM_IDLE_MS = 60_000;
 
 /**
  * The WebAssembly memory of one thread's compiled regexes and their search caches, which is outside the heap. This is
- * the default of `rustRegexEngine`'s `memoryBytesMax`.
+ * the default of `rustRegexEngine`'s `memoryBytesMax`, and holds about 6,000 short patterns. Less than 40 MiB counts
+ * as that much.
  */
 export const REGEX_MEMORY_BYTES_MAX = 96 * MIB;
 
