@@ -44,7 +44,7 @@ import { needsProof, computeHintProof, provenMark } from './hint-proof.js';
 import { dropVoidHints, HintSampler, type SampledSlice } from './hints/sampler.js';
 import { frameFormatOf, identifySegment, openCursor } from './open-segment.js';
 import { PageBuffers } from './pages/page-buffers.js';
-import { openPagesBytesMax } from './pages/page-bytes.js';
+import { openPagesBytesMax } from './plan/page-bytes.js';
 import { pageBatches } from './pages/page.js';
 import { ActiveFilters } from './active-filters.js';
 import { type RowStart, ProgressTable } from './progress-table.js';

@@ -20,7 +20,7 @@
  */
 import { Refusal, type ErrorCode, type Problem } from '../../core/error-codes.js';
 import { isShared } from '../../core/page-memory.js';
-import { estimatePagesBytes } from '../../engine/scan/pages/page-bytes.js';
+import { estimatePagesBytes } from '../../engine/scan/plan/page-bytes.js';
 import { ScanProgress } from '../../engine/scan/progress.js';
 import type {
   FilterProgress,

@@ -3,7 +3,7 @@
  * scans are held to the same rules in `pages.property.test.ts`.
  */
 import { describe, expect, test } from 'vitest';
-import { openPagesBytesMax } from '../../../../src/engine/scan/pages/page-bytes.js';
+import { openPagesBytesMax } from '../../../../src/engine/scan/plan/page-bytes.js';
 import { encodeHeaders } from '../../../../src/engine/segment/header-encode.js';
 import { releaseTests } from '../../../support/release-test.js';
 import { encodeIggySegment } from '../../../support/segment/iggy-frames.js';

@@ -11,7 +11,7 @@ import {
   OVERHEAD_PER_RECORD,
   PLAIN_PAGES_BYTES_MAX,
 } from '../../../core/limits/page-limits.js';
-import type { ScanSpec } from '../plan/spec.js';
+import type { ScanSpec } from './spec.js';
 
 /**
  * Returns the most that a scan's open pages hold before they are flushed, and at which a slice stops delivering. It is
