@@ -3,7 +3,7 @@
  * (docs/internals/architecture.md). Cloning a page of 64 MiB takes 876 ms; transferring it takes 16. The sender's views
  * are empty afterwards. Pages in shared memory stay where they are.
  */
-import type { ChunksReply, ScanState, SliceReply, WorkerReply, WorkerTask } from '../../engine/scan/task.js';
+import type { ChunksReply, ScanState, SliceReply, SliceTask, WorkerReply, WorkerTask } from '../../engine/scan/task.js';
 import { bytesIn } from '../../engine/body/segment-room.js';
 
 /** Returns a task's buffers: the progress table and the open pages, or a request's body. */
@@ -25,8 +25,8 @@ export function sharedBodyOf(task: WorkerTask): SharedArrayBuffer[] {
 export function filtersOf(task: WorkerTask): SharedArrayBuffer | undefined {
   const packed = 'slice' in task ? task.slice : task;
   if ('scanKey' in packed) return packed.packedFilters ?? packed.spec;
-  const [job] = 'jobs' in packed ? packed.jobs : [];
-  return job?.spec;
+  // SAFETY: the only other tasks with `jobs` are the Kafka proxy's, whose types this file doesn't see. Each job has a spec.
+  return 'jobs' in packed ? (packed.jobs as readonly Pick<SliceTask, 'spec'>[])[0]?.spec : undefined;
 }
 
 /** Returns a reply's buffers: the finished pages, the progress table and the open pages, or those that the reply lists. */
