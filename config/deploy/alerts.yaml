@@ -215,7 +215,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: Winnow keeps refusing requests ({{ $labels.reason }})
-          description: Follow WinnowLacksCpu, WinnowMainThreadFull or WinnowPoolFull if one fires. Otherwise add replicas for "event_loop", and raise the limits in [admission] for other reasons. winnow_shard_refused_total names the shards.
+          description: Follow WinnowLacksCpu, WinnowMainThreadFull or WinnowPoolFull if one fires. Otherwise add replicas for "event_loop", add memory for "memory", and raise the limits in [admission] for other reasons. winnow_shard_refused_total names the shards.
 
       # What to scale (docs/operating/sizing.md). A thread that waits for a core looks busy, and more workers are
       # no use behind a full main thread. So each of the three alerts gives way to those before it.

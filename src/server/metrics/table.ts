@@ -132,7 +132,7 @@ export const METRICS = {
   admission_refused_total: counter('Requests refused before they started, because of load or a shutdown', {
     reason: ['shard_full', 'queue_full', 'queue_deadline', 'draining', 'event_loop', 'memory', 'caller_full'],
   }),
-  admission_queue_depth: gauge('Scans that wait for a slot, and requests that wait for memory to hold their body'),
+  admission_queue_depth: gauge('Scans that wait for a slot, and requests that wait for memory for a body or for pages'),
   broker_throttled_seconds_total: counter(
     "Time for which a broker's quota made scans, searches and Winnow's fetches for views wait",
   ),
