@@ -145,7 +145,7 @@ it('serves more subscribers than its shard has slots, without a 429', async () =
   expect(await stat(service, 'winnow_admission_refused_total')).toBe(0);
 });
 
-it('splits 4,097 filters into two scans, and has no filter refused twice for its pattern', async () => {
+it('splits 4,097 filters into two scans, and has no filter refused for its pattern', async () => {
   const service = await serviceWith();
   const winnow = new Winnow({ address: service.address, shard: 'aedes' });
   // Thousands of calls of `validate` would only slow the test down.
@@ -162,7 +162,7 @@ it('splits 4,097 filters into two scans, and has no filter refused twice for its
     const verdicts = await subscribers.judge(records, () => true);
     expect(verdicts.map(({ selectedBy }) => [...selectedBy])).toEqual(wanted.map((n) => [all[n]]));
     await eventually(async () => (await stat(service, 'winnow_shard_scans_total', { result: 'ok' })) === 2 * round);
-    expect(await stat(service, 'winnow_shard_filters_refused_total')).toBe(1);
+    expect(await stat(service, 'winnow_shard_filters_refused_total')).toBe(0);
   }
   await add('n >');
   await subscribers.judge(records, () => true);

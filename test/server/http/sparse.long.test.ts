@@ -221,13 +221,11 @@ it.each([
   expect(of('page')).toEqual([]);
 });
 
-it('the filters whose patterns no longer fit are refused, and run in a second scan', async () => {
-  const filters = [...times(65, (at) => cel(`p${at}`, `tenant.matches("^t${at}x+$")`)), ...tenants(1)];
-  const segments = listOf({ tenant: 't64x' }, { tenant: 't63x' }, { tenant: 't0' });
+it('no filter is refused for the patterns of its neighbours', async () => {
+  const filters = [...times(200, (at) => cel(`p${at}`, `tenant.matches("^t${at}x+$")`)), ...tenants(1)];
+  const segments = listOf({ tenant: 't199x' }, { tenant: 't63x' }, { tenant: 't0' });
   const { last } = await scan(service, { segments, filters, sparse: true });
-  expect([last.refused.map(({ id }) => id), last.others.matches.map(({ id }) => id)]).toEqual([['p64'], ['p63', 'f0']]);
-  const second = await scan(service, { segments, filters: [filters[64]], sparse: true });
-  expect(second.last.others.matches).toEqual([{ id: 'p64', matched: 1, offsets: [0] }]);
+  expect([last.refused ?? [], last.others.matches.map(({ id }) => id)]).toEqual([[], ['p63', 'p199', 'f0']]);
 });
 
 it('a scan whose filters are all refused claims no progress', async () => {

@@ -56,6 +56,9 @@ export class RegexInstance {
   /** The fuel that the last `compile` or `search` used. */
   usedFuel = 0;
   readonly #exports: Exports;
+  // PERF: looking these two up in `#exports` would slow down a short search.
+  readonly #allocate: Exports['__wbindgen_malloc'];
+  readonly #isMatch: Exports['rregex_isMatch'];
   readonly #programs = new Map<string, RegexProgram>();
   /** The stack grows down from here, and the engine's data lies above. */
   readonly #stackStart: number;
@@ -66,6 +69,8 @@ export class RegexInstance {
   constructor(module: WebAssembly.Module, memoryBytesMax: number) {
     const wbg = createImports(module, () => this.#exports);
     const exports = (this.#exports = new WebAssembly.Instance(module, { wbg }).exports as unknown as Exports);
+    this.#allocate = exports.__wbindgen_malloc;
+    this.#isMatch = exports.rregex_isMatch;
     this.#view().set([UNLIMITED_FUEL, HEAP_START, Math.min(memoryBytesMax, 2 ** 30) - 1], CELLS.fuel >> 2);
     exports.__wbindgen_start();
     // The first reference grows the table. Without it in `#initialData`, the table would grow after each reset.
@@ -113,7 +118,7 @@ export class RegexInstance {
   /** Returns undefined if fuel or memory ran out. The program is then dropped. It must not have been dropped before. */
   search(program: RegexProgram, bytes: Uint8Array, start: number, end: number, fuel: number): boolean | undefined {
     try {
-      const found = this.#exports.rregex_isMatch(program.pointer, this.#copyIn(bytes, start, end, fuel), end - start);
+      const found = this.#isMatch(program.pointer, this.#copyIn(bytes, start, end, fuel), end - start);
       this.usedFuel = fuel - this.#view()[CELLS.fuel >> 2]!;
       program.searchFuel = Math.min(program.searchFuel + this.usedFuel, UNLIMITED_FUEL);
       return found !== 0;
@@ -138,7 +143,7 @@ export class RegexInstance {
   /** Sets the fuel for the next call, and returns the address of a copy of the bytes. */
   #copyIn(bytes: Uint8Array, start: number, end: number, fuel: number): number {
     const length = end - start;
-    const pointer = this.#exports.__wbindgen_malloc(length, 1);
+    const pointer = this.#allocate(length, 1);
     this.#view()[CELLS.fuel >> 2] = fuel;
     const memory = this.#bytes;
     if (length > COPY_BY_LOOP_BYTES_MAX) memory.set(bytes.subarray(start, end), pointer);
@@ -159,7 +164,7 @@ export class RegexInstance {
 
   /** Returns the memory as cells. Renews the views if the memory has grown, which detaches them. */
   #view(): Int32Array {
-    if (this.#cells.length === 0) {
+    if (this.#cells[0] === undefined) {
       this.#bytes = new Uint8Array(this.#exports.memory.buffer);
       this.#cells = new Int32Array(this.#exports.memory.buffer);
     }
