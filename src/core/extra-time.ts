@@ -5,6 +5,7 @@
  * A busy worker sends no messages, so the current task's extra time is kept in memory that the worker shares with the
  * main thread (`server/pool/kill-timer.ts`). It is the time that such work has taken, plus the limit of the running one.
  */
+import { PROCESS_CLOCK } from './clock.js';
 import { COMPILE_STEP_MS_MAX } from './limits/compiled-limits.js';
 
 let extraMs: Int32Array = new Int32Array(1);
@@ -20,13 +21,13 @@ export function resetExtraTime(cell: Int32Array = extraMs): void {
 /** Runs `work`, which may take `msMax` on top of the task's own time. A nested call adds no further time. */
 export function withExtraTime<Result>(work: () => Result, msMax: number = COMPILE_STEP_MS_MAX): Result {
   if (isRunning) return work();
-  const startedAtMs = performance.now();
+  const startedAtMs = PROCESS_CLOCK.nowMs();
   const before = Atomics.add(extraMs, 0, msMax);
   isRunning = true;
   try {
     return work();
   } finally {
     isRunning = false;
-    Atomics.store(extraMs, 0, before + Math.round(performance.now() - startedAtMs));
+    Atomics.store(extraMs, 0, before + Math.round(PROCESS_CLOCK.nowMs() - startedAtMs));
   }
 }

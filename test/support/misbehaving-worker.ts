@@ -39,7 +39,7 @@ export default async function obey(order: Order, _largeRecord?: Int32Array, extr
         for (;;);
       }, 150);
     case 'pause':
-      return { problem: { code: 'unavailable', detail: String(threadId) }, paused: { state: null, sliceMs: 0 } };
+      return { problem: { code: 'unavailable', detail: String(threadId) }, paused: { state: null } };
     case 'block':
       Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1000);
       return { ok: { threadId } };

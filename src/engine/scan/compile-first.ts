@@ -8,6 +8,7 @@ import type { CompiledScan } from './compile/compile.js';
 import { programBytes } from './compile/compiled-memory.js';
 import { WARNED_FILTERS_MAX } from './compile/scan-warnings.js';
 import { SLICES_IN_A_ROW } from './control.js';
+import { noCounters } from './counters.js';
 import type { SliceDeps, SliceRunner } from './slice.js';
 import type { WorkerReply, WorkerTask } from './task.js';
 
@@ -35,7 +36,8 @@ export function compileFirst(runner: SliceRunner, task: WorkerTask): WorkerReply
   const scan = runner.compiler.prepare(packed, isSliceOver);
   if (scan !== undefined && (state !== null || prepareWarnings(runner, packed.scanKey, scan, isSliceOver)))
     return undefined;
-  return { problem: STILL_COMPILING, paused: { state, sliceMs: clock.nowMs() - startedAtMs } };
+  const counters = { ...noCounters(), sliceMs: clock.nowMs() - startedAtMs };
+  return { problem: STILL_COMPILING, paused: { state, counters } };
 }
 
 /** True if compiling must pause. Like scanning, it may go on for longer while no other task waits for a worker. */

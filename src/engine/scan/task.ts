@@ -572,7 +572,7 @@ export type WorkerReply<T> =
   | {
       readonly problem: Problem;
       /** Set if the task only compiled, and must be sent again with this `state`. `problem` is for giving up. */
-      readonly paused?: { readonly state: ScanState | null; readonly sliceMs: number };
+      readonly paused?: { readonly state: ScanState | null; readonly counters: SliceCounters };
     };
 
 /** The Int32 cell of `WorkerSetup.turns` that counts the tasks waiting for a worker. */

@@ -18,7 +18,6 @@ import { type Problem, Refusal } from '../../core/error-codes.js';
 import { onceForEach } from '../../core/once-for-each.js';
 import type { PageMemory } from '../../core/page-memory.js';
 import type { TaskPool } from '../pool/scan-pool.js';
-import { noCounters } from '../../engine/scan/counters.js';
 import type { ScanSpec } from '../../engine/scan/plan/spec.js';
 import { distrustsSchemas } from '../../engine/scan/plan/plan-schemas.js';
 import {
@@ -199,7 +198,7 @@ export async function driveSlices<Result>(
         turn.permit.release(clock.nowMs());
       }
       if ('ok' in reply || reply.paused === undefined) return reply;
-      if (scan.isCounted !== false) metrics.recordSlice({ ...noCounters(), sliceMs: reply.paused.sliceMs }, []);
+      if (scan.isCounted !== false) metrics.recordSlice(reply.paused.counters, []);
       // Before its first slice a scan has no pages, so other scans needn't wait for their memory while it compiles.
       if (reply.paused.state === null) driver.pageBudget?.count([], 0);
       if (signals.stop.aborted || clock.nowMs() >= scan.deadlineAtMs) lateCompileSlices += 1;
