@@ -38,7 +38,6 @@ import {
   verdictOf,
 } from '../../../core/record/verdict.js';
 import {
-  headerFirst,
   judgesHeaders,
   type Leaf,
   type LoweredFilter,
@@ -67,7 +66,7 @@ import {
   type TestResult,
   textTest,
 } from './leaf-tests.js';
-import { allTest, anyTest, notTest } from './logic-tests.js';
+import { compileNode } from './logic-tests.js';
 import { type LacksTenant, lacksTenantTest } from './other-tenants.js';
 import { type Payload, payloadKey, payloadSources } from './payloads.js';
 import { EqualityIndex } from './equality-index.js';
@@ -280,20 +279,6 @@ export function* compileProgramInSteps<Schema extends FamilySchema>(
 }
 
 const NO_SLOT = -1;
-
-function compileNode(node: Predicate, leafTest: (leaf: Leaf) => Test): Test {
-  const compile = (child: Predicate) => compileNode(child, leafTest);
-  switch (node.node) {
-    case 'all':
-      return allTest(headerFirst(node.children).map(compile));
-    case 'any':
-      return anyTest(headerFirst(node.children).map(compile));
-    case 'not':
-      return notTest(compile(node.child));
-    default:
-      return leafTest(node);
-  }
-}
 
 function compileLeaf(filter: LoweredFilter, node: Leaf, parts: ProgramParts): Test {
   const slotOfLeaf = (leaf: ValueLeaf) => parts.slotFor(filter, leaf.source);
