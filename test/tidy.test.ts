@@ -214,7 +214,7 @@ const FILTER_PARTS: Record<string, readonly string[]> = {
 
 /** The shared files: the tree and its paths, comparisons, and the rules for terms, functions, schemas, text and patterns. */
 const FILTER_SHARED =
-  /\/(ir|paths|compare|requirement|typed-values|listed-schemas|(text|functions)\/[a-z0-9-]+|(coerce|term)(-[a-z]+)?)\.ts$/;
+  /\/(ir|paths|compare|requirement|typed-values|listed-schemas|work-budget|(text|functions)\/[a-z0-9-]+|(coerce|term)(-[a-z]+)?)\.ts$/;
 
 /** The files that nothing imports: programs, exports, declarations, and what is loaded by its URL. */
 const ENTRY_POINTS = [

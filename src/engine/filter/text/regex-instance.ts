@@ -30,17 +30,17 @@ export const UNLIMITED_FUEL = 2 ** 30 - 1;
 /** A shorter text is copied by a loop, because `set(subarray)` would allocate a view. */
 const COPY_BY_LOOP_BYTES_MAX = 128;
 
+/** The exports that we use, under more readable names. */
 interface Exports {
   readonly memory: WebAssembly.Memory;
-  readonly [STACK_POINTER]: { value: number };
-  readonly __wbindgen_export_2: WebAssembly.Table;
-  readonly __wbindgen_start: () => void;
-  readonly __wbindgen_malloc: (length: number, align: number) => number;
-  readonly __externref_table_alloc: () => number;
-  readonly __externref_table_dealloc: (index: number) => void;
-  readonly rregex_new: (pointer: number, length: number) => [number, number, number];
-  readonly rregex_isMatch: (regex: number, pointer: number, length: number) => number;
-  readonly __wbg_rregex_free: (regex: number, isFinalized: 0) => void;
+  readonly stackPointer: { value: number };
+  readonly references: WebAssembly.Table;
+  readonly addReference: () => number;
+  readonly freeReference: (index: number) => void;
+  readonly allocate: (length: number, align: number) => number;
+  readonly compile: (pointer: number, length: number) => [number, number, number];
+  readonly isMatch: (regex: number, pointer: number, length: number) => number;
+  readonly free: (regex: number, isFinalized: 0) => void;
 }
 
 export interface RegexProgram {
@@ -56,9 +56,6 @@ export class RegexInstance {
   /** The fuel that the last `compile` or `search` used. */
   usedFuel = 0;
   readonly #exports: Exports;
-  // PERF: looking these two up in `#exports` would slow down a short search.
-  readonly #allocate: Exports['__wbindgen_malloc'];
-  readonly #isMatch: Exports['rregex_isMatch'];
   readonly #programs = new Map<string, RegexProgram>();
   /** The stack grows down from here, and the engine's data lies above. */
   readonly #stackStart: number;
@@ -67,15 +64,11 @@ export class RegexInstance {
   #cells = new Int32Array(0);
 
   constructor(module: WebAssembly.Module, memoryBytesMax: number) {
-    const wbg = createImports(module, () => this.#exports);
-    const exports = (this.#exports = new WebAssembly.Instance(module, { wbg }).exports as unknown as Exports);
-    this.#allocate = exports.__wbindgen_malloc;
-    this.#isMatch = exports.rregex_isMatch;
+    const exports = (this.#exports = instantiate(module));
     this.#view().set([UNLIMITED_FUEL, HEAP_START, Math.min(memoryBytesMax, 2 ** 30) - 1], CELLS.fuel >> 2);
-    exports.__wbindgen_start();
     // The first reference grows the table. Without it in `#initialData`, the table would grow after each reset.
-    exports.__externref_table_dealloc(exports.__externref_table_alloc());
-    this.#stackStart = exports[STACK_POINTER].value;
+    exports.freeReference(exports.addReference());
+    this.#stackStart = exports.stackPointer.value;
     const top = this.#view()[CELLS.top >> 2]!;
     this.#initialData = this.#bytes.slice(this.#stackStart, top);
   }
@@ -100,16 +93,16 @@ export class RegexInstance {
     const utf8 = new TextEncoder().encode(source);
     let result: [number, number, number];
     try {
-      result = this.#exports.rregex_new(this.#copyIn(utf8, 0, utf8.length, fuel), utf8.length);
+      result = this.#exports.compile(this.#copyIn(utf8, 0, utf8.length, fuel), utf8.length);
     } catch (thrown) {
       return this.#recover(thrown, fuel);
     }
     this.usedFuel = fuel - this.#view()[CELLS.fuel >> 2]!;
     const [pointer, error, failed] = result;
     if (failed !== 0) {
-      const message = String(this.#exports.__wbindgen_export_2.get(error));
+      const message = String(this.#exports.references.get(error));
       this.#cells[CELLS.fuel >> 2] = UNLIMITED_FUEL;
-      this.#exports.__externref_table_dealloc(error);
+      this.#exports.freeReference(error);
       refuse('invalid_request', `The pattern does not compile: ${message}`);
     }
     return this.#programs.getOrInsert(source, { source, pointer, compileFuel: this.usedFuel, searchFuel: 0 });
@@ -118,7 +111,7 @@ export class RegexInstance {
   /** Returns undefined if fuel or memory ran out. The program is then dropped. It must not have been dropped before. */
   search(program: RegexProgram, bytes: Uint8Array, start: number, end: number, fuel: number): boolean | undefined {
     try {
-      const found = this.#isMatch(program.pointer, this.#copyIn(bytes, start, end, fuel), end - start);
+      const found = this.#exports.isMatch(program.pointer, this.#copyIn(bytes, start, end, fuel), end - start);
       this.usedFuel = fuel - this.#view()[CELLS.fuel >> 2]!;
       program.searchFuel = Math.min(program.searchFuel + this.usedFuel, UNLIMITED_FUEL);
       return found !== 0;
@@ -131,7 +124,7 @@ export class RegexInstance {
   free(program: RegexProgram): void {
     if (program.pointer === 0) return;
     this.#view()[CELLS.fuel >> 2] = UNLIMITED_FUEL;
-    this.#exports.__wbg_rregex_free(program.pointer, 0);
+    this.#exports.free(program.pointer, 0);
     this.#forget(program);
   }
 
@@ -143,7 +136,7 @@ export class RegexInstance {
   /** Sets the fuel for the next call, and returns the address of a copy of the bytes. */
   #copyIn(bytes: Uint8Array, start: number, end: number, fuel: number): number {
     const length = end - start;
-    const pointer = this.#allocate(length, 1);
+    const pointer = this.#exports.allocate(length, 1);
     this.#view()[CELLS.fuel >> 2] = fuel;
     const memory = this.#bytes;
     if (length > COPY_BY_LOOP_BYTES_MAX) memory.set(bytes.subarray(start, end), pointer);
@@ -156,7 +149,7 @@ export class RegexInstance {
     const isTrap = thrown instanceof WebAssembly.RuntimeError;
     this.usedFuel = Math.max(0, fuel - fuelLeft);
     this.#cells[CELLS.fuel >> 2] = 0;
-    this.#exports[STACK_POINTER].value = this.#stackStart;
+    this.#exports.stackPointer.value = this.#stackStart;
     if (!isTrap || fuelLeft >= 0) this.reset();
     if (!isTrap) throw thrown;
     return undefined;
@@ -176,9 +169,9 @@ export class RegexInstance {
  * The exports that we call only need the imports that build an error value (here, its text). The
  * other imports report a panic, or build results that we never ask for.
  */
-function createImports(module: WebAssembly.Module, exportsOf: () => Exports): Record<string, unknown> {
+function instantiate(module: WebAssembly.Module): Exports {
   const text = (pointer: number, length: number): string =>
-    new TextDecoder().decode(new Uint8Array(exportsOf().memory.buffer, pointer, length));
+    new TextDecoder().decode(new Uint8Array(named.memory.buffer, pointer, length));
   const imports: Record<string, unknown> = {};
   for (const { name } of WebAssembly.Module.imports(module)) {
     imports[name] = (): never => {
@@ -187,6 +180,19 @@ function createImports(module: WebAssembly.Module, exportsOf: () => Exports): Re
   }
   imports['__wbindgen_error_new'] = imports['__wbindgen_string_new'] = text;
   // The four constants that generated code keeps in the table are read only through imports that are never called.
-  imports['__wbindgen_init_externref_table'] = (): number => exportsOf().__wbindgen_export_2.grow(4);
-  return imports;
+  imports['__wbindgen_init_externref_table'] = (): number => named.references.grow(4);
+  const { exports } = new WebAssembly.Instance(module, { wbg: imports });
+  const named = {
+    memory: exports['memory'],
+    stackPointer: exports[STACK_POINTER],
+    references: exports['__wbindgen_export_2'],
+    addReference: exports['__externref_table_alloc'],
+    freeReference: exports['__externref_table_dealloc'],
+    allocate: exports['__wbindgen_malloc'],
+    compile: exports['rregex_new'],
+    isMatch: exports['rregex_isMatch'],
+    free: exports['__wbg_rregex_free'],
+  } as Exports;
+  (exports['__wbindgen_start'] as () => void)();
+  return named;
 }

@@ -93,7 +93,7 @@ describe('a filter gives its result', () => {
 it.each([
   ['a pattern', `bits.matches("${PATTERN}")`],
   ['text tests', repeated('bits.contains("x")', 250)],
-])('the index skips no filter that may use up its budget in %s', (_, costly) => {
+])('the index skips no filter that may use up its budget in %s', (_name, costly) => {
   const filters = Array.from({ length: 4 }, (_, n) => {
     const text = `missing == "t${n}" && (${costly})`;
     return {
@@ -113,7 +113,10 @@ it.each([
 it('the kernel rejects no record on which many text tests are over budget', () => {
   const text = `(${repeated('words.contains("x")', 80)}) && tenant == "other"`;
   const filters = [{ id: 'f', dialect: 'cel', filter_text: text, fault_policy: 'drop' }];
-  const lines = [...Array(300).fill({ words: 'short', tenant: 'a' }), { words: RECORD.words, tenant: 'a' }];
+  const lines = [
+    ...Array.from({ length: 300 }, () => ({ words: 'short', tenant: 'a' })),
+    { words: RECORD.words, tenant: 'a' },
+  ];
   const segments = [{ format: 'ndjson', bytes: Buffer.from(lines.map((one) => `${JSON.stringify(one)}\n`).join('')) }];
   const request = { v: 1, source: { stream: 's', topic: 't' }, partition_id: 0, segments, filters };
   expect(scanned([newRunner()], request, { framed: true }).filters[0]!.totals).toMatchObject({
@@ -141,7 +144,7 @@ describe('in a scan', () => {
   it.each([
     ['uncharged searches', `some.matches("${PATTERN}")`, { some: randomBits(512) }],
     ['text tests on a long record', 'words.contains("x")', { words: 'a'.repeat(64_000) }],
-  ])('a slice can end between the filters of one record: %s', (_, filter, record) => {
+  ])('a slice can end between the filters of one record: %s', (_name, filter, record) => {
     const texts = Array.from({ length: 8 }, (_, n) => `${filter.replace('x', `x${n}`)} || n == ${n}`);
     expect(scanOf(texts, record, new SteppingClock(1)).slices).toBeGreaterThanOrEqual(4);
   });
