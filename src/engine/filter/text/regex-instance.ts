@@ -192,7 +192,7 @@ function instantiate(module: WebAssembly.Module): Exports {
     compile: exports['rregex_new'],
     isMatch: exports['rregex_isMatch'],
     free: exports['__wbg_rregex_free'],
-  } as Exports;
+  } as unknown as Exports;
   (exports['__wbindgen_start'] as () => void)();
   return named;
 }
