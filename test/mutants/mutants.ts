@@ -34,7 +34,7 @@ export const MUTANTS: Readonly<Record<string, readonly Mutant[]>> = {
     },
     {
       rule: 'headers are tested before the payload',
-      file: 'src/engine/filter/compiled/program.ts',
+      file: 'src/engine/filter/compiled/logic-tests.ts',
       from: 'allTest(headerFirst(node.children)',
       to: 'allTest((node.children)',
     },

@@ -559,8 +559,8 @@ class FilterProgram implements InspectableProgram {
     } else if (filter.needsContentType) {
       if (!record.isContentTypeJudged()) return MALFORMED_BLOCK;
     }
-    record.mismatch = false;
     record.refill();
+    record.mismatch = false;
     // `test` itself may set `needsGuards` while it reads the record, so the flag is checked again afterwards.
     const truth: TestResult = record.needsGuards ? FAULTED : filter.test();
     if (record.needsGuards) return this.evaluateGuarded(i);
