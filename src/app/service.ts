@@ -275,7 +275,10 @@ async function startWithCatalog(config: Config, options: ServiceOptions, renewal
   const sharing = sharedRegistryWarning(config);
   if (sharing !== undefined) log.warn({}, sharing);
   loopDelays.enable();
-  const checkMemory = (): void => memory.check(process.memoryUsage.rss(), PROCESS_CLOCK.nowMs());
+  const checkMemory = (): void => {
+    memory.check(process.memoryUsage.rss(), PROCESS_CLOCK.nowMs());
+    running().admission.inlineBytes.setScarce(memory.isScarce, PROCESS_CLOCK.nowMs());
+  };
   const memoryTimer = setInterval(checkMemory, MEMORY_CHECK_PERIOD_MS).unref();
   groupMonitor?.start();
   cache.start();

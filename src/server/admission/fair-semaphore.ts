@@ -141,6 +141,7 @@ export class FairSemaphore {
   private waitingCount = 0;
   private urgentCount = 0;
   private isDraining = false;
+  private isScarce = false;
 
   constructor(caps: SemaphoreCaps, watchers: SemaphoreWatchers = {}) {
     this.caps = caps;
@@ -208,6 +209,13 @@ export class FairSemaphore {
     return { state: 'waiting', permit };
   }
 
+  /** While the resource is scarce, a large request finds only half the units, beside the reserve. Holders keep theirs. */
+  setScarce(isScarce: boolean, nowMs: number): void {
+    if (isScarce === this.isScarce) return;
+    this.isScarce = isScarce;
+    this.serveWaiting(nowMs);
+  }
+
   /** Refuses every waiter whose deadline is `nowMs` or earlier. */
   expire(nowMs: number): void {
     this.refuseWaiting('queue_deadline', nowMs, (entry) => entry.deadlineAtMs <= nowMs);
@@ -243,7 +251,7 @@ export class FairSemaphore {
   }
 
   private canServe(state: ShardState, units: number): boolean {
-    return this.fitsShard(state, units) && this.all.units + units <= this.caps.units;
+    return this.fitsShard(state, units) && this.all.units + units <= this.totalFor(units);
   }
 
   private fitsReserve(state: ShardState, units: number): boolean {
@@ -251,7 +259,12 @@ export class FairSemaphore {
     const isQuiet = this.fitsShard(state, units) && state.units < total * QUIET_SHARE;
     // Half is kept for shards that hold nothing, so that it lasts for more of them.
     const allowed = state.holders === 0 ? reserve : reserve / 2;
-    return reserve > 0 && isQuiet && this.all.units + units <= total + allowed;
+    return reserve > 0 && isQuiet && this.all.units + units <= this.totalFor(units) + allowed;
+  }
+
+  private totalFor(units: number): number {
+    const { units: total } = this.caps;
+    return this.isScarce && units >= total * QUIET_SHARE ? total / 2 : total;
   }
 
   /** True if a shard below its own cap is waiting for units. A newcomer must not overtake it. */

@@ -410,3 +410,14 @@ it('a permit that grows beyond the total makes others wait, and one that shrinks
   permit.resize(50, 0);
   expect(semaphore.used).toBe(30);
 });
+
+it('while units are scarce, large requests go one at a time, and small ones are served as before', () => {
+  const semaphore = new FairSemaphore({ ...WIDE, units: 96, reserve: 73 });
+  semaphore.setScarce(true, 0);
+  held(ask(semaphore, 'a', 1_000, 73));
+  semaphore.take({ shard: 'b', units: 73, nowMs: 0, deadlineAtMs: 1_000 }, () => undefined);
+  expect(semaphore.waiting).toBe(1);
+  held(ask(semaphore, 'quiet', 1_000, 1));
+  semaphore.setScarce(false, 1);
+  expect([semaphore.used, semaphore.waiting]).toEqual([147, 0]);
+});
