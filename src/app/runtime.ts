@@ -8,6 +8,7 @@
 import { randomBytes } from 'node:crypto';
 import { type Admission, createAdmission } from '../server/admission/admission.js';
 import { BusyShards } from '../server/admission/busy-shards.js';
+import { SlowShards } from '../server/admission/slow-shards.js';
 import { openRegistries, type OpenRegistry, type RegistriesConfig } from './open-registries.js';
 import { openRemoteLog } from '../connectors/open-remote-log.js';
 import type { RegisteredSchema } from '../connectors/registry/schema-folder.js';
@@ -96,7 +97,7 @@ export async function startRuntime<Pool extends TaskPool>(options: RuntimeOption
   // An operator who has lowered a `slice` limit wants low latency, so then every queued task counts as urgent.
   const allowsLongSlices = recordsMax >= SLICE_RECORDS_DEFAULT && bytesMax >= SLICE_BYTES_DEFAULT;
   const shares = computeMemoryShares(config.memory.max, workers);
-  const busyShards = new BusyShards();
+  const [busyShards, slowShards] = [new BusyShards(), new SlowShards(timeMaxMs)];
   const admission = createAdmission(
     { ...config.admission, pageBytes: shares.pageBytes, workers },
     {
@@ -105,8 +106,11 @@ export async function startRuntime<Pool extends TaskPool>(options: RuntimeOption
         Atomics.store(turns, TURNS_AWAITED, waiting);
       },
       isBusy: (shard) => allowsLongSlices && busyShards.has(shard, PROCESS_CLOCK.nowMs()),
+      isSlow: (shard) => slowShards.has(shard, PROCESS_CLOCK.nowMs()),
       onHeld(shard, heldMs) {
-        busyShards.record(shard, heldMs, PROCESS_CLOCK.nowMs());
+        const nowMs = PROCESS_CLOCK.nowMs();
+        busyShards.record(shard, heldMs, nowMs);
+        slowShards.record(shard, heldMs, nowMs);
         options.metrics.recordTurn(shard, heldMs);
       },
     },

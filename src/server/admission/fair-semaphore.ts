@@ -102,6 +102,8 @@ export interface SemaphoreWatchers {
   readonly onWaiting?: (waiting: number, urgent: number) => void;
   /** Asked when a deferrable request begins to wait. By default no shard is busy. */
   readonly isBusy?: (shard: string) => boolean;
+  /** True if a shard that holds units must leave the last unit to other shards. */
+  readonly isSlow?: (shard: string) => boolean;
   /** Called when a holder gives its units back. */
   readonly onHeld?: (shard: string, heldMs: number) => void;
 }
@@ -125,6 +127,7 @@ interface Holding {
 }
 
 interface ShardState extends Holding {
+  readonly name: string;
   /** By deadline, earliest first; equal deadlines in order of arrival. */
   readonly waiting: Entry[];
 }
@@ -189,7 +192,7 @@ export class FairSemaphore {
   take(request: SemaphoreRequest, settle: Settle): SemaphoreDecision {
     const { shard, units, nowMs, deadlineAtMs } = request;
     if (this.isDraining) return this.refused('draining', nowMs);
-    const state = this.shards.get(shard) ?? newShardState();
+    const state = this.shards.get(shard) ?? newShardState(shard);
     if (state.holders + state.waiting.length >= this.caps.holdersPerShard + this.caps.queuePerShard) {
       const refusal = { reason: 'shard_full', retryAfterS: retryAfterS(state, nowMs) } as const;
       return { state: 'refused', refusal };
@@ -246,7 +249,8 @@ export class FairSemaphore {
   }
 
   private fitsShard(state: ShardState, units: number): boolean {
-    const { holdersPerShard, unitsPerShard = Infinity } = this.caps;
+    const { units: total, holdersPerShard, unitsPerShard = Infinity } = this.caps;
+    if (state.holders > 0 && state.units + units >= total && this.watchers.isSlow?.(state.name) === true) return false;
     return state.holders < holdersPerShard && state.units + units <= unitsPerShard;
   }
 
@@ -381,8 +385,8 @@ export class FairSemaphore {
   }
 }
 
-function newShardState(): ShardState {
-  return { holders: 0, units: 0, grantedAtMs: 0, waiting: [] };
+function newShardState(name: string): ShardState {
+  return { name, holders: 0, units: 0, grantedAtMs: 0, waiting: [] };
 }
 
 function newEntry({ shard, units, deadlineAtMs }: Omit<SemaphoreRequest, 'nowMs'>, settle: Settle): Entry {
