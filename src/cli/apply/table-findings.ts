@@ -98,7 +98,7 @@ export function sizeFindings(entries: Iterable<ApplyEntry>, steps: readonly Appl
   const total = [...entries].reduce((sum, entry) => sum + lengthOf(entry), 0);
   if (longest === undefined || total <= FETCH_TEXTS_CACHED_MAX) return [];
   const hint =
-    `The filters of all views have ${figure(total)} bytes, but a replica keeps only ${figure(FETCH_TEXTS_CACHED_MAX)} ` +
+    `The filters of all views have ${figure(total)} bytes, but a replica keeps at most ${figure(FETCH_TEXTS_CACHED_MAX)} ` +
     'compiled. If all are read through one replica, it compiles them again and again, and records arrive seconds late. ' +
     'Shorten the filters.';
   return [[longest.heading, note('filters_too_large', hint)]];
