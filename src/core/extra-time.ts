@@ -18,6 +18,11 @@ export function resetExtraTime(cell: Int32Array = extraMs): void {
   Atomics.store(extraMs, 0, 0);
 }
 
+/** Gives the current task one step's extra time. A second call adds no more. */
+export function grantExtraTime(): void {
+  if (Atomics.load(extraMs, 0) < COMPILE_STEP_MS_MAX) Atomics.add(extraMs, 0, COMPILE_STEP_MS_MAX);
+}
+
 /** Runs `work`, which may take `msMax` on top of the task's own time. A nested call adds no further time. */
 export function withExtraTime<Result>(work: () => Result, msMax: number = COMPILE_STEP_MS_MAX): Result {
   if (isRunning) return work();

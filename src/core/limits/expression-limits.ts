@@ -86,10 +86,11 @@ export const FILTER_WORK_MAX = 4 * EXPRESSION_WORK_MAX;
 export const RECORD_WORK_MAX = 2 * EXPRESSION_WORK_MAX;
 
 /**
- * A filter with more tests that read a whole text, such as `contains`, pays for their bytes from `RECORD_WORK_MAX`. More
- * searches than this share one `EXPRESSION_WORK_MAX`. So many take at most 0.4 s for each MiB of a record.
+ * A filter with more tests that read a whole text, such as `contains`, pays for their bytes from `RECORD_WORK_MAX`. So
+ * does a filter with more searches. So many take at most 0.4 s for each MiB of a record.
  */
 export const FREE_TEXT_TESTS_MAX = 16;
+export const SEARCH_BYTE_WORK = 2;
 
 /** For each byte that a compressed payload, key or field decompresses to. */
 export const UNPACKED_BYTE_WORK = 4;

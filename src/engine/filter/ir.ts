@@ -143,6 +143,8 @@ export interface TextLeaf {
   readonly undecided: Undecided;
   /** If set, each byte of the text costs this much work, so the leaf can fault (`text/text-work.ts`). */
   readonly byteWork?: number;
+  /** With `byteWork`: the leaf is charged as a search for this literal would be. */
+  readonly chargedLiteral?: string;
 }
 
 /**

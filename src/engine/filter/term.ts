@@ -66,6 +66,8 @@ export interface SearchInput {
   readonly path: readonly [];
   /** The work limit per record. Like each expression leaf, each search has its own share of `FILTER_WORK_MAX`. */
   readonly workMax: number;
+  /** Set if the filter has many searches. Each that runs is then charged this for each byte of the payload. */
+  readonly byteWork?: number;
 }
 
 export type Quantifier = 'exists' | 'all' | 'exists_one';

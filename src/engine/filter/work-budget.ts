@@ -2,7 +2,13 @@
  * The one budget that all expressions, regexes and text tests of a filter share on a record (`core/limits/expression-limits.ts`).
  * Both evaluators charge it alike, and no charge depends on a clock or a cache, so a verdict never does.
  */
-import { FILTER_WORK_MAX, QUICK_WORK_MAX, RECORD_WORK_MAX } from '../../core/limits/expression-limits.js';
+import { grantExtraTime } from '../../core/extra-time.js';
+import {
+  EXPRESSION_WORK_MAX,
+  FILTER_WORK_MAX,
+  QUICK_WORK_MAX,
+  RECORD_WORK_MAX,
+} from '../../core/limits/expression-limits.js';
 import { COMPILED_PATTERNS_MAX } from '../../core/limits/limits.js';
 import { UNCHARGED_STEPS_MAX } from '../../core/limits/regex-limits.js';
 
@@ -50,5 +56,7 @@ export class WorkBudget {
   /** Adds to `work`, which stops at `FILTER_WORK_MAX`, so that it stays a small integer. */
   countWork(work: number): void {
     this.work = Math.min(this.work + work, FILTER_WORK_MAX);
+    // Free tests, and a second pass after a type mismatch, come on top of the budget. Their sum must not cost a worker.
+    if (this.work >= EXPRESSION_WORK_MAX) grantExtraTime();
   }
 }

@@ -50,7 +50,7 @@ import {
 } from '../ir.js';
 import { createSchemaFinder } from '../listed-schemas.js';
 import { deriveRequirement } from '../requirement.js';
-import { createChargeLeaf } from '../text/text-work.js';
+import { createExactChargeLeaf } from '../text/text-work.js';
 import { compareTest } from './compare-tests.js';
 import type { FamilySchema, ProgramDeps } from './deps.js';
 import { equalitiesOf, isQuickOnHeaders } from './equality.js';
@@ -288,7 +288,7 @@ function compileLeaf(filter: LoweredFilter, node: Leaf, parts: ProgramParts): Te
     case 'compare': {
       const test = needsTape(node) ? onTape(node) : compareTest(...slotOfLeaf(node), node, typed(node));
       if (node.byteWork === undefined) return test;
-      const charge = compileLeaf(filter, createChargeLeaf(node), parts);
+      const charge = compileLeaf(filter, createExactChargeLeaf(node), parts);
       return () => (charge() === FAULTED ? FAULTED : test());
     }
     case 'coerce':

@@ -1,7 +1,7 @@
 /** Computes a time zone's offset from UTC. Names are looked up in the time zone database that Node was built with. */
 
-/** Work units (8 ns each) for getting the UTC offset of a cached zone, which takes 3 µs. */
-export const ZONE_OFFSET_WORK = 384;
+/** Work units (8 ns each) for getting the UTC offset of a cached zone, which takes 3 to 8 µs. */
+export const ZONE_OFFSET_WORK = 768;
 /** Looking up a new name takes 100 µs, also if there is no such zone. */
 export const ZONE_LOOKUP_WORK = 2 ** 14;
 

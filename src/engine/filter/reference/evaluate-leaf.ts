@@ -50,7 +50,7 @@ import {
 } from '../ir.js';
 import { orderAtoms, type Relation, relationHolds } from '../term-values.js';
 import { byName, comparedAs, isAtom, isNamed } from '../typed-values.js';
-import { createChargeLeaf } from '../text/text-work.js';
+import { createExactChargeLeaf } from '../text/text-work.js';
 import type { WorkBudget } from '../work-budget.js';
 import type { RegexEngine } from '../text/regex.js';
 import { compileTextLeaf, TEXT_TOO_LARGE, TEXT_YES } from '../text/text.js';
@@ -78,7 +78,7 @@ export function leafJudge(leaf: ValueLeaf, regex: RegexEngine): LeafJudge {
     case 'presence':
       return (subject) => decided((subject !== undefined && subject !== UNSET) === leaf.wanted);
     case 'compare': {
-      const charge = leaf.byteWork === undefined ? undefined : leafJudge(createChargeLeaf(leaf), regex);
+      const charge = leaf.byteWork === undefined ? undefined : leafJudge(createExactChargeLeaf(leaf), regex);
       return (subject, budget) =>
         charge?.(subject, budget) === SUBJECT_TOO_LARGE ? SUBJECT_TOO_LARGE : judgeComparison(leaf, subject);
     }

@@ -156,6 +156,7 @@ export class RecordValues {
   findInput(input: TermInput): { readonly subject: TermValue | undefined } | Unjudged {
     if (input.from === 'search') {
       try {
+        if (!this.budget.spend((input.byteWork ?? 0) * (this.payload?.length ?? 0))) return { unjudged: TOO_LARGE };
         const found = searchRecord(input, this, this.payload, this.#record.key);
         if (typeof found === 'boolean') return { subject: found };
         this.packedCause ??= found;

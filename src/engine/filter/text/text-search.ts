@@ -18,6 +18,7 @@ export class LiteralSearch {
   readonly #shorter: Int32Array;
   /** One bit for each byte that the literal has. */
   readonly #has = new Int32Array(8);
+  #jumps = 0;
 
   constructor(literal: Uint8Array, fold: Uint8Array) {
     this.#literal = literal;
@@ -36,6 +37,12 @@ export class LiteralSearch {
     return this.endOfFirst(bytes, start, end) >= 0;
   }
 
+  /** Searches, and returns how many bytes of `bytes[start, end)` the search didn't jump over or leave unread. */
+  countBytesRead(bytes: Uint8Array, start: number, end: number): number {
+    const found = this.endOfFirst(bytes, start, end);
+    return (found < 0 ? end : found) - start - this.#jumps * (this.#literal.length - 1);
+  }
+
   /** The position after the leftmost occurrence in `bytes[start, end)`, or −1. */
   endOfFirst(bytes: Uint8Array, start: number, end: number): number {
     const literal = this.#literal;
@@ -43,6 +50,7 @@ export class LiteralSearch {
     const shorter = this.#shorter;
     const has = this.#has;
     const length = literal.length;
+    this.#jumps = 0;
     if (length === 0) return start;
     const first = literal[0]!;
     let matched = 0;
@@ -54,6 +62,7 @@ export class LiteralSearch {
         const last = fold[bytes[i + length - 1]!]!;
         if ((has[last >> 5]! & (1 << last)) === 0) {
           i += length - 1;
+          this.#jumps += 1;
           continue;
         }
         if (byte !== first) continue;

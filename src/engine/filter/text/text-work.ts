@@ -33,7 +33,12 @@ export function byteWorkOf(leaf: Leaf): number {
   return leaf.node === 'text' || leaf.node === 'compare' ? (leaf.byteWork ?? 0) : 0;
 }
 
-/** Returns a leaf that is charged like this one and faults on the same records, but tests nothing. */
+/** Returns a leaf that is charged exactly like this `contains` with a string, but tests nothing. */
+export function createExactChargeLeaf(leaf: CompareLeaf): TextLeaf {
+  return { ...createChargeLeaf(leaf), chargedLiteral: (leaf.literals[0] as { value: string }).value };
+}
+
+/** Returns a leaf that is charged the most that this one can be, but tests nothing. */
 export function createChargeLeaf({ source, byteWork = 0 }: TextLeaf | CompareLeaf): TextLeaf {
   const undecided = { missing: NO_MATCH, nullValue: NO_MATCH, incomparable: NO_MATCH, flagsMismatch: false } as const;
   return { node: 'text', source, kind: 'prefix', pattern: '', caseInsensitive: false, undecided, byteWork };

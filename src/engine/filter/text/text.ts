@@ -8,6 +8,7 @@
  * The subject must be valid UTF-8. For a given pattern, every kind takes time linear in the subject; `text-search.ts`
  * and `text-glob.ts` give the exact bounds. Matching allocates nothing except that lowercased copy.
  */
+import { REGEX_SUBJECT_BYTES_FLOOR } from '../../../core/limits/limits.js';
 import type { TextKind, TextLeaf } from '../ir.js';
 import type { WorkBudget } from '../work-budget.js';
 import type { CompiledRegex, RegexEngine } from './regex.js';
@@ -57,9 +58,15 @@ export function compileTextLeaf(leaf: TextLeaf, regex: RegexEngine, isValidated:
   const { kind, pattern, caseInsensitive, byteWork } = leaf;
   const matcher = compileText(kind, pattern, caseInsensitive, regex, isValidated);
   if (byteWork === undefined) return matcher;
+  const literal = kind === 'contains' && !caseInsensitive ? pattern : leaf.chargedLiteral;
+  const search = literal === undefined ? undefined : new LiteralSearch(new TextEncoder().encode(literal), SAME_BYTES);
   return {
-    match: (bytes, start, end, budget) =>
-      budget?.spend(byteWork * (end - start)) === false ? TEXT_TOO_LARGE : matcher.match(bytes, start, end),
+    match(bytes, start, end, budget) {
+      // A search often ends early or jumps over most bytes. A short text pays in full, which saves a second search.
+      const isLong = search !== undefined && end - start > REGEX_SUBJECT_BYTES_FLOOR;
+      const read = isLong ? search.countBytesRead(bytes, start, end) : end - start;
+      return budget?.spend(byteWork * read) === false ? TEXT_TOO_LARGE : matcher.match(bytes, start, end);
+    },
   };
 }
 

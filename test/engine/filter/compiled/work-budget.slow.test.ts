@@ -29,6 +29,7 @@ const RECORD = {
   some: randomBits(1100),
   words: 'plain words '.repeat(5000),
   padding: 'p'.repeat(50_000),
+  long: 'plain words '.repeat(6000),
   parts: randomBits(30_000).match(/.{600}/g),
   numbers: Array.from({ length: 155 }, (_, n) => n),
   empty: Array(10_000).fill(''),
@@ -64,13 +65,14 @@ describe('a record is too_large', () => {
     ['for a loop and patterns that each fit', `${LOOP} || ${repeated(`some.matches("${PATTERN}")`, 2)}`],
     ['for a pattern in a loop', `parts.exists(p, p.matches("${PATTERN}"))`],
     ['for many text tests', repeated('words.contains("x")', 80)],
+    ['for many text tests on a long text', repeated('long.contains("x")', 80)],
     ['for many comparisons that search a text', anyOf(80, CONTAINS)],
     [
       'for tests that ignore case',
       anyOf(40, { text: { field: 'words', kind: 'contains', pattern: 'x', case_insensitive: true } }),
     ],
     ['for long globs', anyOf(3, { text: { field: 'words', kind: 'glob', pattern: `*${'x?'.repeat(500)}*` } })],
-    ['for many searches', repeated('search("x")', 250)],
+    ['for many searches', repeated('search("zz")', 250)],
     ['for a pattern from the record', '(bits + bits + bits).matches(rule)'],
   ])('%s', (_, filter) => {
     expect(agreedVerdict(filter)).toBe('fault too_large');
@@ -81,6 +83,12 @@ describe('a filter gives its result', () => {
   it.each([
     ['with a loop that fits', LOOP],
     ['with many text tests on a short text', repeated('some.contains("x")', 250)],
+    ['with many searches, of which few run', `!(search("plain") || ${repeated('search("x")', 100)})`],
+    ['with many text tests that jump over a long text', repeated('long.contains("CUSTOMER-0000001")', 100)],
+    [
+      'with many text tests that end early in a long text',
+      `${Array(100).fill('long.contains("a")').join(' && ')} && false`,
+    ],
     ['with a pattern that fits', `some.matches("${PATTERN}")`],
     ['with large patterns on a long text that is easy for them', repeated(`words.matches("${PATTERN}")`, 4)],
     ['with the same in another dialect', laser('words')],

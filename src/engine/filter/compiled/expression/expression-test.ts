@@ -125,7 +125,14 @@ function searchTest(filter: LoweredFilter, input: SearchInput, parts: ProgramPar
     payloadCell: parts.tapeTests.finder(filter, { from: 'payload', path: [] }),
     key: inputOf(filter, { from: 'key', keyPath: [] }, parts).value,
   });
-  return () => search.test();
+  const { record } = parts;
+  const { byteWork } = input;
+  if (byteWork === undefined) return () => search.test();
+  return () => {
+    if (record.spend(byteWork * (record.payloadEnd - record.payloadStart))) return search.test();
+    record.fault = TOO_LARGE;
+    return FAULTED;
+  };
 }
 
 function truthOf(result: Operand, record: ProgramRecord): TestResult {

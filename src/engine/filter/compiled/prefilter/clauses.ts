@@ -91,6 +91,8 @@ function exactClausesOf(root: Predicate): Clause[] {
     mayFault ||= isCostly && leaf.node !== 'expression' && leaf.source.from === 'header';
     workLeft -= byteWorkOf(leaf) * REGEX_SUBJECT_BYTES_FLOOR;
     if (leaf.node === 'expression') expressions.push(leaf);
+    for (const input of leaf.node === 'expression' ? leaf.inputs : [])
+      if (input.from === 'search') workLeft -= (input.byteWork ?? 0) * REGEX_SUBJECT_BYTES_FLOOR;
     paths.add(leaf.node === 'compare' && leaf.source.from === 'payload' ? pathKey(leaf.source.path) : '');
   });
   const share = workLeft / expressions.length;

@@ -11,11 +11,7 @@
  *
  * The one exception is `payload == null`, for which a missing payload (a tombstone) is null.
  */
-import {
-  EXPRESSION_WORK_MAX,
-  FILTER_WORK_MAX,
-  FREE_TEXT_TESTS_MAX,
-} from '../../../../core/limits/expression-limits.js';
+import { FILTER_WORK_MAX, FREE_TEXT_TESTS_MAX, SEARCH_BYTE_WORK } from '../../../../core/limits/expression-limits.js';
 import { MATCH, NO_MATCH, UNKNOWN } from '../../../../core/record/truth.js';
 import { textTestOf } from '../../functions/table.js';
 import type { CompareLeaf, NumberRule, Predicate, Scalar, Undecided, ValueLeaf, ValueSource } from '../../ir.js';
@@ -51,14 +47,15 @@ export function lowerCel(tree: CelNode, patterns: Patterns, isVersion1: boolean 
   const root = lower(tree);
   const leaves = [...origins.keys()].filter((predicate) => predicate.node === 'expression');
   const searches = leaves.flatMap(({ inputs }) => inputs.filter((input) => input.from === 'search'));
-  shareWork([...leaves.filter((leaf) => loneSearchOf(leaf) === undefined), ...searches], FILTER_WORK_MAX);
-  if (searches.length > FREE_TEXT_TESTS_MAX) shareWork(searches, EXPRESSION_WORK_MAX);
+  shareWork([...leaves.filter((leaf) => loneSearchOf(leaf) === undefined), ...searches]);
+  if (searches.length > FREE_TEXT_TESTS_MAX)
+    for (const search of searches) Object.assign(search, { byteWork: SEARCH_BYTE_WORK });
   priceTextTests(root);
   return { root, origins };
 }
 
-function shareWork(leaves: readonly { workMax: number }[], work: number): void {
-  for (const leaf of leaves) leaf.workMax = Math.min(leaf.workMax, Math.floor(work / leaves.length));
+function shareWork(leaves: readonly { workMax: number }[]): void {
+  for (const leaf of leaves) leaf.workMax = Math.min(leaf.workMax, Math.floor(FILTER_WORK_MAX / leaves.length));
 }
 
 function flagLeaf(node: CelNode): CompareLeaf | undefined {
