@@ -45,11 +45,10 @@ export const SCANS_CACHED_MAX = 64;
 export const PROGRAM_IDLE_MS = 60_000;
 
 /**
- * The WebAssembly memory of one thread's compiled regexes and their search caches, which is outside the heap. This is
- * the default of `rustRegexEngine`'s `memoryBytesMax`, and holds about 6,000 short patterns. Less than 40 MiB counts
- * as that much.
+ * The WebAssembly memory for compiled regexes and their search caches in a thread that has no share of `memory.max`. It
+ * is outside the heap.
  */
-export const REGEX_MEMORY_BYTES_MAX = 96 * MIB;
+export const REGEX_MEMORY_BYTES_DEFAULT = 96 * MIB;
 
 /** The characters of the keys and states of a worker's samples for hints. */
 const SAMPLES_CHARS_MAX = 4 * MIB;
@@ -69,8 +68,8 @@ export interface CacheLimits {
 
 /**
  * Divides a worker's share of `memory.max`. The parts add up to more than the share, because a program's size includes
- * its filters, and a spec's size includes its list. Regexes get much, because a list whose patterns don't fit together
- * compiles them again for every record.
+ * its filters, and a spec's size includes its list. Regexes get much, because the patterns that don't fit are compiled
+ * again for every record. They are outside the heap, so their part has no maximum.
  */
 export function divideCacheBytes(bytes = Infinity): CacheLimits {
   const part = (share: number, max: number): number => Math.min(Math.floor(bytes * share), max);
@@ -79,7 +78,7 @@ export function divideCacheBytes(bytes = Infinity): CacheLimits {
     compilationBytes: part((5 / 8) * NEW_PROGRAMS_SHARE, COMPILATIONS_BYTES_MAX),
     filterBytes: part(5 / 16, COMPILED_FILTERS_BYTES_MAX),
     specBytes: part(1 / 8, DECODED_SPECS_BYTES_MAX),
-    regexBytes: part(3 / 4, REGEX_MEMORY_BYTES_MAX),
+    regexBytes: bytes === Infinity ? REGEX_MEMORY_BYTES_DEFAULT : part(3 / 4, Infinity),
     schemaBytes: part(1 / 64, SCHEMAS_CACHED_BYTES_MAX),
     sampleChars: part(1 / 64, SAMPLES_CHARS_MAX),
   };

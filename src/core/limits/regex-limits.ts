@@ -32,5 +32,17 @@ export const COMPILE_FUEL_MAX = 3 * 2 ** 23;
  */
 export const COLD_INSTANCE_BYTES = 24 * MIB;
 
-/** The least memory of the shared instance. Any one pattern fits, with the caches of an uncharged search. */
+/** The least memory of a shared instance. Any one pattern fits, with the caches of an uncharged search. */
 export const SHARED_INSTANCE_BYTES_MIN = 16 * MIB;
+
+/**
+ * The memory is divided only into instances of this size or more. That holds a pattern of six times the contract's
+ * limit, and gives two instances to each of three workers with 1 GiB.
+ */
+export const DIVIDED_INSTANCE_BYTES_MIN = 19 * MIB;
+
+/** More instances would make an overflow smoother, but each reserves gigabytes of address space. */
+export const SHARED_INSTANCES_MAX = 8;
+
+/** How often in a row the same shared instance is emptied when all are full. */
+export const OVERFLOWS_PER_INSTANCE = 4;

@@ -27,6 +27,9 @@ export const STACK_POINTER = 'stack_pointer';
 
 export const UNLIMITED_FUEL = 2 ** 30 - 1;
 
+/** New programs may fill this share of the memory. The rest is for texts, and for caches that grow later. */
+const FILLED_SHARE_MAX = 15 / 16;
+
 /** A shorter text is copied by a loop, because `set(subarray)` would allocate a view. */
 const COPY_BY_LOOP_BYTES_MAX = 128;
 
@@ -44,12 +47,15 @@ interface Exports {
 }
 
 export interface RegexProgram {
+  readonly instance: RegexInstance;
   readonly source: string;
   /** 0 once the instance has dropped the program. */
   pointer: number;
   readonly compileFuel: number;
   /** The fuel of all its searches so far. */
   searchFuel: number;
+  /** A pattern that is known to be valid, and has this program as its form for ASCII texts. */
+  validated: string | undefined;
 }
 
 export class RegexInstance {
@@ -75,6 +81,15 @@ export class RegexInstance {
 
   get memoryBytes(): number {
     return this.#exports.memory.buffer.byteLength;
+  }
+
+  get hasRoom(): boolean {
+    const cells = this.#view();
+    return cells[CELLS.top >> 2]! < FILLED_SHARE_MAX * cells[CELLS.limit >> 2]!;
+  }
+
+  find(source: string): RegexProgram | undefined {
+    return this.#programs.get(source);
   }
 
   /** Drops all programs, and makes the instance behave exactly like a new one. Its memory is reused. */
@@ -105,7 +120,15 @@ export class RegexInstance {
       this.#exports.freeReference(error);
       refuse('invalid_request', `The pattern does not compile: ${message}`);
     }
-    return this.#programs.getOrInsert(source, { source, pointer, compileFuel: this.usedFuel, searchFuel: 0 });
+    const program = {
+      instance: this,
+      source,
+      pointer,
+      compileFuel: this.usedFuel,
+      searchFuel: 0,
+      validated: undefined,
+    };
+    return this.#programs.getOrInsert(source, program);
   }
 
   /** Returns undefined if fuel or memory ran out. The program is then dropped. It must not have been dropped before. */

@@ -1,25 +1,28 @@
 /**
- * Implements `RegexEngine` on two instances of the Rust regex engine, with bounded time and memory.
+ * Implements `RegexEngine` on instances of the Rust regex engine, with bounded time and memory.
  *
- * The *shared* instance caches all patterns of a thread. When its memory is full it is reset, and the patterns that are
- * still in use are compiled again.
+ * The *shared* instances cache the patterns of a thread (`regex-cache.ts`). Unicode's `\w` makes a program ten times
+ * larger, so a pattern with such classes has a second *form* for ASCII texts. The text alone decides which form runs.
  *
  * A search nearly always takes a few nanoseconds a byte, but may take thousands. So a search whose worst case is long
  * is charged the fuel that it really burns (`core/limits/regex-limits.ts`). That fuel depends on what the pattern's
  * lazy DFA has cached, and a verdict must not. So it is measured in the *cold* instance, which is reset first.
  */
+import { isAscii } from 'node:buffer';
 import { Refusal, refuse } from '../../../core/error-codes.js';
-import { REGEX_MEMORY_BYTES_MAX } from '../../../core/limits/compiled-limits.js';
+import { REGEX_MEMORY_BYTES_DEFAULT } from '../../../core/limits/compiled-limits.js';
 import { COMPILED_PATTERNS_MAX, ORDINARY_PAYLOAD_BYTES } from '../../../core/limits/limits.js';
 import {
   COLD_INSTANCE_BYTES,
   COMPILE_FUEL_MAX,
   FUEL_WORK,
   SEARCH_FUEL_MIN,
-  SHARED_INSTANCE_BYTES_MIN,
 } from '../../../core/limits/regex-limits.js';
 import { WorkBudget } from '../work-budget.js';
+import { findRequiredLiterals, type LiteralChoice } from './pattern-literals.js';
+import { forAsciiTexts, withoutIdleFolding } from './pattern-rewrites.js';
 import { regexSteps, withoutCaptures } from './pattern-size.js';
+import { RegexCache } from './regex-cache.js';
 import { RegexInstance, type RegexProgram, UNLIMITED_FUEL } from './regex-instance.js';
 import type { CompiledRegex, RegexEngine } from './regex.js';
 
@@ -32,113 +35,139 @@ const FOLD_CASE = '(?i)';
 /** All searches of a program have burnt at most this when a charged one ends. The margin is for hashing and alignment. */
 const WARM_FUEL_MAX = SEARCH_FUEL_MIN / 2;
 
-const DROPPED: RegexProgram = { source: '', pointer: 0, compileFuel: 0, searchFuel: 0 };
+/** A shorter text is checked by a loop, because `isAscii` needs a view. */
+const CHECK_BY_LOOP_BYTES_MAX = 128;
 
 interface Instances {
-  readonly shared: () => RegexInstance;
+  readonly shared: RegexCache;
   readonly cold: () => RegexInstance;
+}
+
+interface Form {
+  /** What the engine compiles. */
+  readonly source: string;
+  program: RegexProgram | undefined;
 }
 
 /**
  * Creates a regex engine from the compiled module. Its WebAssembly memory grows as needed up to `memoryBytesMax`, or up
- * to 40 MiB if that is more. A short pattern takes 10 to 30 KB.
+ * to 40 MiB if that is more. docs/operating/sizing.md has the sizes of patterns.
  *
  * `compile` refuses with `invalid_request` if the pattern doesn't parse, or is too complex. The contract's limits on a
  * pattern's size are checked earlier. `search` needs valid UTF-8, which the engine does not check.
  */
 export function rustRegexEngine(
   given: WebAssembly.Module | (() => WebAssembly.Module),
-  memoryBytesMax: number = REGEX_MEMORY_BYTES_MAX,
+  memoryBytesMax: number = REGEX_MEMORY_BYTES_DEFAULT,
 ): RegexEngine & { memoryBytes(): number } {
   const create = (bytes: number) => new RegexInstance(typeof given === 'function' ? given() : given, bytes);
-  let shared: RegexInstance | undefined;
+  const shared = new RegexCache(create, memoryBytesMax - COLD_INSTANCE_BYTES);
   let cold: RegexInstance | undefined;
-  let brief = DROPPED;
-  const instances: Instances = {
-    shared: () => (shared ??= create(Math.max(memoryBytesMax - COLD_INSTANCE_BYTES, SHARED_INSTANCE_BYTES_MIN))),
-    cold: () => (cold ??= create(COLD_INSTANCE_BYTES)),
-  };
+  let brief: RegexProgram | undefined;
+  const instances: Instances = { shared, cold: () => (cold ??= create(COLD_INSTANCE_BYTES)) };
   return {
-    memoryBytes: () => (shared?.memoryBytes ?? 0) + (cold?.memoryBytes ?? 0),
+    memoryBytes: () => shared.memoryBytes + (cold?.memoryBytes ?? 0),
     compileBriefly(pattern) {
-      const regex = new RustRegex(instances, pattern, false);
-      if (regex.source !== brief.source) instances.shared().free(brief);
-      // The caller has charged for compiling.
-      brief = compileIn(instances.shared(), regex.source, UNLIMITED_FUEL);
-      return regex;
+      const source = toSource(pattern, false);
+      if (source !== brief?.source) brief?.instance.free(brief);
+      // The caller has charged for compiling one form.
+      brief = shared.compile(source, UNLIMITED_FUEL);
+      return new RustRegex(instances, pattern, source, source);
     },
     compile(pattern, caseInsensitive, isValidated = false) {
-      const regex = new RustRegex(instances, pattern, caseInsensitive);
-      if (isValidated) return regex;
+      const source = toSource(pattern, caseInsensitive);
+      const asciiSource = forAsciiTexts(source);
       try {
-        compileIn(instances.shared(), regex.source, COMPILE_FUEL_MAX);
+        if (!isValidated) validate(shared, source, asciiSource);
       } catch (thrown) {
         // The message quotes the pattern as we rewrote it. Compile again to get one that shows the user's own text.
-        if (thrown instanceof Refusal && regex.source !== pattern)
-          instances.shared().compile(pattern, COMPILE_FUEL_MAX);
+        if (thrown instanceof Refusal && source !== pattern) shared.compile(pattern, COMPILE_FUEL_MAX);
         throw thrown;
       }
-      return regex;
+      return new RustRegex(instances, pattern, source, asciiSource);
     },
   };
 }
 
-function compileIn(instance: RegexInstance, source: string, fuel: number): RegexProgram {
-  let program = instance.compile(source, fuel);
-  // If the memory was full, the instance is empty now.
-  if (program === undefined && instance.usedFuel <= fuel) program = instance.compile(source, fuel);
-  if (program !== undefined && program.compileFuel <= fuel) return program;
-  return refuse(
-    'invalid_request',
-    'The pattern is too complex for the regex engine. Simplify it. If it ignores case, use fewer classes that cover ' +
-      'most of Unicode, such as `[\\s\\S]`.',
-  );
+function toSource(pattern: string, caseInsensitive: boolean): string {
+  return withoutIdleFolding((caseInsensitive ? FOLD_CASE : '') + withoutCaptures(pattern));
+}
+
+/** Only the full form shows whether a pattern is valid. Only the small form is kept, until a text needs the other. */
+function validate(shared: RegexCache, source: string, asciiSource: string): void {
+  if (shared.find(asciiSource)?.validated === source) return;
+  const full = shared.compile(source, COMPILE_FUEL_MAX);
+  if (asciiSource === source) return;
+  if (full.searchFuel === 0) full.instance.free(full);
+  shared.compile(asciiSource, UNLIMITED_FUEL).validated = source;
+}
+
+function isAsciiText(bytes: Uint8Array, start: number, end: number): boolean {
+  if (end - start > CHECK_BY_LOOP_BYTES_MAX) return isAscii(bytes.subarray(start, end));
+  let bits = 0;
+  for (let at = start; at < end; at++) bits |= bytes[at]!;
+  return bits < 0x80;
 }
 
 class RustRegex implements CompiledRegex {
-  /** What the engine compiles. */
-  readonly source: string;
   readonly #instances: Instances;
   readonly #steps: number;
-  #program = DROPPED;
+  readonly #full: Form;
+  readonly #ascii: Form;
+  #literals: LiteralChoice[] | undefined;
+  /** The last cold search was so costly that a warm attempt would be wasted on a similar text. It changes no charge. */
+  #isCostly = false;
 
-  constructor(instances: Instances, pattern: string, caseInsensitive: boolean) {
-    this.source = (caseInsensitive ? FOLD_CASE : '') + withoutCaptures(pattern);
+  constructor(instances: Instances, pattern: string, source: string, asciiSource: string) {
     this.#instances = instances;
     this.#steps = regexSteps(pattern);
+    this.#full = { source, program: undefined };
+    this.#ascii = asciiSource === source ? this.#full : { source: asciiSource, program: undefined };
   }
 
   search(bytes: Uint8Array, start: number, end: number, budget: WorkBudget = new WorkBudget()): boolean | undefined {
+    const form = this.#ascii === this.#full || isAsciiText(bytes, start, end) ? this.#ascii : this.#full;
     // Even an empty text takes the steps of one byte.
     const steps = this.#steps * (end - start + 1);
-    if (steps > budget.stepsLeft) return this.#searchCharged(bytes, start, end, budget);
+    if (steps > budget.stepsLeft) return this.#searchCharged(form, bytes, start, end, budget);
     budget.stepsLeft -= steps;
+    // Otherwise one text beyond ASCII would compile the large forms of a whole list.
+    if (form !== this.#ascii && !form.program?.pointer && this.#lacksLiterals(bytes, start, end, budget)) return false;
+    const program = this.#findProgram(form, budget);
     return (
-      this.#searchShared(bytes, start, end, budget, UNLIMITED_FUEL) ??
-      // The memory was full, and the instance is empty now.
-      this.#searchShared(bytes, start, end, budget, UNLIMITED_FUEL) ??
+      searchShared(program, bytes, start, end, budget, UNLIMITED_FUEL) ??
+      // The memory was full, and that instance is empty now.
+      searchShared(this.#findProgram(form, budget, program.instance), bytes, start, end, budget, UNLIMITED_FUEL) ??
       refuse('backend', `The regex engine failed while searching ${end - start} bytes.`)
     );
+  }
+
+  #lacksLiterals(bytes: Uint8Array, start: number, end: number, budget: WorkBudget): boolean {
+    this.#literals ??= findRequiredLiterals(this.#full.source, false);
+    budget.countWork(end - start);
+    const text = Buffer.from(bytes.buffer, bytes.byteOffset + start, end - start);
+    return this.#literals.some((choice) => !choice.some((literal) => text.includes(literal)));
   }
 
   /**
    * Each of a filter's first searches is charged as if it were the only one, and at least `SEARCH_FUEL_MIN`. Only a
    * loop has more searches. Those share the caches of the cold instance, so that a pattern isn't compiled for each.
    */
-  #searchCharged(bytes: Uint8Array, start: number, end: number, budget: WorkBudget): boolean | undefined {
+  #searchCharged(form: Form, bytes: Uint8Array, start: number, end: number, budget: WorkBudget): boolean | undefined {
     const earlier = budget.chargedSearches++;
     const fuelLeft = Math.floor(budget.workLeft / FUEL_WORK);
     const isAlone = earlier < COMPILED_PATTERNS_MAX;
     if (fuelLeft < (isAlone ? SEARCH_FUEL_MIN : 0)) return undefined;
-    let fuel = isAlone ? this.#findProgram(budget).compileFuel + SEARCH_FUEL_MIN : 0;
+    let fuel = isAlone ? (form.program ?? this.#findProgram(form, budget)).compileFuel + SEARCH_FUEL_MIN : 0;
     if (fuel > fuelLeft) return undefined;
-    let isFound = isAlone ? this.#searchWarm(bytes, start, end, budget) : undefined;
+    let isFound = isAlone && !this.#isCostly ? this.#searchWarm(form, bytes, start, end, budget) : undefined;
     if (isFound === undefined) {
       const cold = this.#instances.cold();
       if (earlier <= COMPILED_PATTERNS_MAX) cold.reset();
-      const program = cold.compile(this.source, fuelLeft);
+      const program = cold.compile(form.source, fuelLeft);
       const compileFuel = cold.usedFuel;
       isFound = program && cold.search(program, bytes, start, end, fuelLeft - compileFuel);
+      if (isAlone) this.#isCostly = cold.usedFuel > WARM_FUEL_MAX / 2;
       fuel = isFound === undefined ? fuelLeft : Math.max(fuel, compileFuel + cold.usedFuel);
       budget.countWork(FUEL_WORK * (compileFuel + cold.usedFuel));
     }
@@ -150,25 +179,32 @@ class RustRegex implements CompiledRegex {
    * Returns undefined unless a cold search would need less than `SEARCH_FUEL_MIN`. Whatever this search finds cached, an
    * earlier search of the same program has paid for. So a cold search needs at most the fuel of all of them together.
    */
-  #searchWarm(bytes: Uint8Array, start: number, end: number, budget: WorkBudget): boolean | undefined {
+  #searchWarm(form: Form, bytes: Uint8Array, start: number, end: number, budget: WorkBudget): boolean | undefined {
     // Compiling is cheap beside so long a text, whose copy would displace other patterns.
     if (end - start > ORDINARY_PAYLOAD_BYTES) return undefined;
-    if (this.#program.searchFuel > WARM_FUEL_MAX / 2) this.#instances.shared().free(this.#program);
-    return this.#searchShared(bytes, start, end, budget, WARM_FUEL_MAX - this.#findProgram(budget).searchFuel);
+    const used = this.#findProgram(form, budget);
+    if (used.searchFuel > WARM_FUEL_MAX / 2) used.instance.free(used);
+    const program = this.#findProgram(form, budget);
+    return searchShared(program, bytes, start, end, budget, WARM_FUEL_MAX - program.searchFuel);
   }
 
-  #searchShared(bytes: Uint8Array, start: number, end: number, budget: WorkBudget, fuel: number): boolean | undefined {
-    const shared = this.#instances.shared();
-    const isFound = shared.search(this.#findProgram(budget), bytes, start, end, fuel);
-    budget.countWork(FUEL_WORK * shared.usedFuel);
-    return isFound;
+  #findProgram(form: Form, budget: WorkBudget, instance?: RegexInstance): RegexProgram {
+    if (form.program?.pointer) return form.program;
+    form.program = this.#instances.shared.compile(form.source, UNLIMITED_FUEL, instance);
+    budget.countWork(FUEL_WORK * form.program.instance.usedFuel);
+    return form.program;
   }
+}
 
-  #findProgram(budget: WorkBudget): RegexProgram {
-    if (this.#program.pointer !== 0) return this.#program;
-    const shared = this.#instances.shared();
-    this.#program = compileIn(shared, this.source, UNLIMITED_FUEL);
-    budget.countWork(FUEL_WORK * shared.usedFuel);
-    return this.#program;
-  }
+function searchShared(
+  program: RegexProgram,
+  bytes: Uint8Array,
+  start: number,
+  end: number,
+  budget: WorkBudget,
+  fuel: number,
+): boolean | undefined {
+  const isFound = program.instance.search(program, bytes, start, end, fuel);
+  budget.countWork(FUEL_WORK * program.instance.usedFuel);
+  return isFound;
 }

@@ -1,7 +1,11 @@
 /** The glue to the regex engine: meaning, refusals, traps, and the bounds on work and memory. */
 import { expect, test } from 'vitest';
+import { divideCacheBytes } from '../../../../src/core/limits/compiled-limits.js';
 import { RECORD_WORK_MAX } from '../../../../src/core/limits/expression-limits.js';
 import { Refusal } from '../../../../src/core/error-codes.js';
+import { fromRe2 } from '../../../../src/engine/filter/text/re2.js';
+import { refuseIn } from '../../../../src/core/text-place.js';
+import type { CompiledRegex } from '../../../../src/engine/filter/text/regex.js';
 import { rustRegexEngine } from '../../../../src/engine/filter/text/rust-regex.js';
 import { WorkBudget } from '../../../../src/engine/filter/work-budget.js';
 import { randomBits } from '../../../support/filter/random-bits.js';
@@ -16,6 +20,19 @@ const utf8 = (text: string): Uint8Array => new TextEncoder().encode(text);
 function search(pattern: string, subject: string, caseInsensitive = false): boolean | undefined {
   const bytes = utf8(subject);
   return engine.compile(pattern, caseInsensitive).search(bytes, 0, bytes.length);
+}
+
+/** Searches a text with each regex. `work` includes compiling. */
+function searchAll(all: readonly CompiledRegex[], subject: string): { matching: number[]; work: number } {
+  const text = utf8(subject);
+  let work = 0;
+  const matching = all.flatMap((regex, n) => {
+    const budget = new WorkBudget();
+    const isFound = regex.search(text, 0, text.length, budget);
+    work += budget.work;
+    return isFound ? n : [];
+  });
+  return { matching, work };
 }
 
 function refusalOf(run: () => unknown): Refusal {
@@ -74,9 +91,33 @@ test('a pattern far over the size bound of the contract still compiles, so the e
 });
 
 test('a pattern that takes too long to compile is refused, and the engine goes on', () => {
-  const wide = String.raw`[\s\S]`;
+  const wide = String.raw`[\Sa-z\s]`;
   expect(refusalOf(() => engine.compile(wide.repeat(7), true)).problem.detail).toContain('too complex');
   expect(search(`a${wide}b`, 'A\nB', true)).toBe(true);
+});
+
+test.each([String.raw`[\s\S]`, String.raw`[\W\w]`, String.raw`[\d\D]`, String.raw`[\S\s]`])(
+  'words with %s between them may ignore case',
+  (any) => {
+    const words = ['from', 'to', 'subject', 'date', 'invoice', 'total', 'iban', 'regards'];
+    const [pattern, text] = [words.join(`${any}*`), words.join('\né ').toUpperCase()];
+    expect([search(pattern, text, true), search(pattern, text.slice(1), true)]).toEqual([true, false]);
+    expect(search(fromRe2(`(?i)${pattern}`, refuseIn(pattern)), text)).toBe(true);
+  },
+);
+
+test.each(['.', '[^a-z]', String.raw`\W`, String.raw`[^\W_]`])('%s many times over may ignore case', (part) => {
+  expect(search(part.repeat(12), '', true)).toBe(false);
+});
+
+test('a pattern is refused even if its form for ASCII texts is valid and cached', () => {
+  expect(search(String.raw`[[0-9]-.]\w`, '-a')).toBe(true);
+  expect(refusalOf(() => engine.compile(String.raw`[\d-.]\w`, false)).problem.code).toBe('invalid_request');
+});
+
+test.each([1, 200])('a character beyond ASCII is noticed after %i others', (length) => {
+  const texts = ['a', 'é', '€'].map((last) => 'a'.repeat(length) + last);
+  expect(texts.map((text) => search(String.raw`^\w+$`, text))).toEqual([true, true, false]);
 });
 
 test.each([
@@ -146,13 +187,55 @@ test('4,096 short patterns stay compiled together', () => {
   expect(own.memoryBytes()).toBeLessThan(48 * MIB);
 });
 
+test('4,096 patterns with Unicode classes stay compiled in the share of one of two workers with 1 GiB', () => {
+  const own = rustRegexEngine(module, divideCacheBytes(128 * MIB).regexBytes);
+  const all = Array.from({ length: 4096 }, (_, n) => own.compile(String.raw`^\w+@tenant${n}\.\w+$`, false, true));
+  for (const text of ['bob@tenant7.com', 'zoë@tenant7.com']) expect(searchAll(all, text).matching).toEqual([7]);
+  for (const text of ['bob@tenant7.com', 'zoë@tenant7.com'])
+    expect(searchAll(all, text).work).toBeLessThan(200 * all.length);
+});
+
+test('the memory for regexes grows with the share of a worker', () => {
+  const limits = [128 * MIB, 1024 * MIB, undefined].map((share) => divideCacheBytes(share).regexBytes);
+  expect(limits).toEqual([96 * MIB, 768 * MIB, 96 * MIB]);
+});
+
+test('of a list that is a little too large most stays compiled, until another list takes its place', () => {
+  const own = rustRegexEngine(module, 88 * MIB);
+  const listOf = (length: number, name: string): CompiledRegex[] =>
+    Array.from({ length }, (_, n) => own.compile(`^${n}${name}.{0,400}$`, false, true));
+  const large = listOf(135, 'a');
+  const { work } = searchAll(large, '7a');
+  const again = searchAll(large, '7a');
+  expect(again.matching).toEqual([7]);
+  expect(again.work).toBeGreaterThan(0.1 * work);
+  expect(again.work).toBeLessThan(0.6 * work);
+  const next = listOf(40, 'b');
+  const works = Array.from({ length: 8 }, () => searchAll(next, '7b').work);
+  expect(works.at(-1)).toBeLessThan(works[0]! / 100);
+  expect(own.memoryBytes()).toBeLessThanOrEqual(64 * MIB);
+});
+
+test('after a costly search the next makes no warm attempt, and is charged the same', () => {
+  const regex = engine.compile('[01]*1[01]{14}[xy]|y{900}', false);
+  const [costly, cheap] = [utf8(randomBits(20_000)), utf8('z'.repeat(6000))];
+  const [cheapWarm, first, second, cheapCold] = [cheap, costly, costly, cheap].map((text) => {
+    const budget = new WorkBudget();
+    expect(regex.search(text, 0, text.length, budget)).toBe(false);
+    return budget;
+  });
+  expect([second!.workLeft, cheapCold!.workLeft]).toEqual([first!.workLeft, cheapWarm!.workLeft]);
+  expect(second!.work).toBeLessThan(first!.work - 2 ** 20);
+});
+
 test('more patterns and caches than fit stay within the memory limit, and all give right results', () => {
   const own = rustRegexEngine(module, 40 * MIB);
   const large = Array.from({ length: 80 }, (_, n) => own.compile(String.raw`^${n}-\w{4}$`, false));
   const growing = Array.from({ length: 10 }, (_, n) => own.compile(`[01]*1[01]{20}[xy]|z${n}`, false));
   const bits = utf8(`${randomBits(12_000)}z3`);
   expect(growing.flatMap((regex, n) => (regex.search(bits, 0, bits.length) ? n : []))).toEqual([3]);
-  expect(large.flatMap((regex, n) => (regex.search(utf8('17-abcd'), 0, 7) ? n : []))).toEqual([17]);
+  for (const n of large.keys()) expect(searchAll(large, `${n}-abcé`).matching).toContain(n);
+  expect(searchAll(large, '17-abcd').matching).toEqual([17]);
   expect(own.memoryBytes()).toBeLessThanOrEqual(16 * MIB);
 });
 
