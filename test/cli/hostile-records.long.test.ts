@@ -47,12 +47,12 @@ it('says why a search is too much work, without doing that work', async () => {
   expect(code).toBe(2);
 });
 
-it('stops a search that one record keeps busy, as a worker is stopped', async () => {
+it('names a record that would keep a search's patterns busy, and ends with exit code 2', async () => {
   // Four patterns, each of which keeps a thousand states alive on every letter.
   const letters = Array.from({ length: 65_000 }, (_, at) => 'ab'[(Math.imul(at * at, 2_654_435_761) >>> 17) & 1]);
   writeUnder(folder, 'letters.jsonl', `{"s":"${letters.join('')}"}\n`);
   const patterns = [...'cdef'].map((last) => `s.matches("[ab]*a[ab]{1000}[ab]{1000}[ab]{1000}${last}")`);
   const { code, error } = await winnow(['grep', patterns.join(' || '), 'letters.jsonl'], '', folder);
-  expect(error).toContain('ms of CPU time and was stopped');
+  expect(error).toContain('line 1: the expression needs too much work for this record');
   expect(code).toBe(2);
 });

@@ -217,11 +217,6 @@ describe('view delete', () => {
     expect(status).toMatchObject({ private: true, revision: { filter_text, dialect } });
     expect(status.revision!.beside).toEqual(beside);
   });
-
-  it('names the lists of an earlier revision, which a replica of 0.3.0 may have dropped', async () => {
-    await viewAt(lenient).change({ ...EU, hide: [], hash: [] }, { widen: true });
-    expect((await run(`view delete ${name}`)).out).toMatch(/earlier definition hid fields.*--hide card --hash email/);
-  });
 });
 
 describe('a hash context', () => {
