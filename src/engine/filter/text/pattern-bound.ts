@@ -35,7 +35,7 @@ export function faultlessSubjectBytes(root: Predicate): number {
 type Regex = Pick<TextLeaf, 'pattern' | 'caseInsensitive'>;
 
 /** Lists the regexes of a filter, including those inside expressions. */
-function regexesOf(root: Predicate): readonly Regex[] {
+export function regexesOf(root: Predicate): readonly Regex[] {
   const regexes: Regex[] = [];
   forEachLeaf(root, (leaf) => {
     if (leaf.node === 'text' && leaf.kind === 'regex') regexes.push(leaf);

@@ -331,7 +331,9 @@ export class FilterPager {
     Object.assign(change, offsets, torn, { continuation });
     this.isChanged = true;
     const counts = table.pageCounts(index);
-    if (last >= 0) this.page!.markProgress(last, context.leaderEpoch ?? -1, context.budgets.replyBytes);
+    // Columns jump over a file's batches without reading their epochs, and a wrong epoch would look like a truncation.
+    const epoch = spec.segments.some(({ place }) => 'store' in place) ? -1 : (context.leaderEpoch ?? -1);
+    if (last >= 0) this.page!.markProgress(last, epoch, context.budgets.replyBytes);
     const written = writePage(context, entry, context.frameFormat, this.page!, counts, {
       stop,
       ...rest,
