@@ -47,7 +47,7 @@ it('says why a search is too much work, without doing that work', async () => {
   expect(code).toBe(2);
 });
 
-it('names a record that would keep a search's patterns busy, and ends with exit code 2', async () => {
+it('names a record that would keep patterns busy, and ends with exit code 2', async () => {
   // Four patterns, each of which keeps a thousand states alive on every letter.
   const letters = Array.from({ length: 65_000 }, (_, at) => 'ab'[(Math.imul(at * at, 2_654_435_761) >>> 17) & 1]);
   writeUnder(folder, 'letters.jsonl', `{"s":"${letters.join('')}"}\n`);

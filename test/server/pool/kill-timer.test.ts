@@ -86,7 +86,10 @@ it.each([0, Number.NaN])('a worker whose CPU time stays at %d is given up after 
 
 it('a step of compiling gives only the time that it took, once it has ended', () => {
   let extraMs = 4000;
-  const { kill } = timedTask(() => Date.now(), () => extraMs);
+  const { kill } = timedTask(
+    () => Date.now(),
+    () => extraMs,
+  );
   vi.advanceTimersByTime(3000);
   extraMs = 3000;
   vi.advanceTimersByTime(1999);

@@ -89,7 +89,7 @@ describe('the limit', () => {
   });
 });
 
-it('shows the patterns inside loops to the limit of a scan', () => {
+it('lists the patterns of a filter, also those inside loops', () => {
   const { root } = compiled('a.matches("(?i)x") && b.exists(i, i.matches("y"))').lowered;
   expect(regexesOf(root)).toMatchObject([{ pattern: 'x', caseInsensitive: true }, { pattern: 'y' }]);
 });
