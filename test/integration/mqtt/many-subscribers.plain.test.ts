@@ -141,7 +141,7 @@ it(
       messages.filter(({ fault }) => fault !== undefined).map(({ topic, fault }) => [topic, fault]),
     );
     expect(subscribers.filter(({ until, client }) => until === undefined && !client.connected)).toEqual([]);
-    expect(await stat(service, 'winnow_shard_filters_refused_total')).toBeGreaterThan(0);
+    expect(await stat(service, 'winnow_shard_filters_refused_total')).toBe(0);
     expect(await stat(service, 'winnow_admission_refused_total')).toBe(0);
     expect(await stat(service, 'winnow_shard_scans_total')).toBeLessThan(messages.length);
   },
