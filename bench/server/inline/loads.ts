@@ -68,7 +68,7 @@ export const LOADS: readonly InlineLoad[] = [
     ...MANY_FILTERS,
     isSparse: true,
     requests: 400,
-    fewerRequests: { 'other build': 8, go: 40 },
+    fewerRequests: { go: 40 },
   },
   {
     name: '1,000 records, 1,000 filters, sparse',
@@ -76,7 +76,7 @@ export const LOADS: readonly InlineLoad[] = [
     records: 1000,
     isSparse: true,
     requests: 80,
-    fewerRequests: { 'other build': 8, go: 1 },
+    fewerRequests: { go: 1 },
   },
   {
     name: '10 records, 1,000 filters, one is new',
@@ -91,7 +91,7 @@ export const LOADS: readonly InlineLoad[] = [
     ...ONE_FILTER,
     records: 1000,
     requests: 100,
-    fewerRequests: { 'other build': 32, go: 8 },
+    fewerRequests: { go: 8 },
   },
   { name: '10 records, 1,000 filters, full reply', ...MANY_FILTERS, requests: 16, fewerRequests: { 'other build': 8 } },
   {

@@ -153,8 +153,6 @@ async function otherBuilds(): Promise<Server[]> {
     name,
     kind: 'other build',
     apiKey,
-    // The last release would refuse `sparse`.
-    form: { isSparse: false },
     start: (more) => startService({ ...settings, ...more }, [], resolve(checkout, 'dist/src/cli/main.js')),
   }));
 }
