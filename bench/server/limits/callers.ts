@@ -7,7 +7,7 @@ import { type IncomingMessage, request } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { setTimeout } from 'node:timers/promises';
 import { parentPort, workerData } from 'node:worker_threads';
-import { checkReply } from './check-reply.js';
+import { checkReply, isUnavailable } from './check-reply.js';
 import { LIMIT_LOADS, type Scan, WORST_LOAD } from './loads.js';
 
 export interface CallersSetup {
@@ -64,7 +64,7 @@ async function send(scan: Scan, shard: string): Promise<boolean> {
   });
   if (reply.statusCode === 200 && load.stallMs !== undefined) await setTimeout(load.stallMs, undefined, { signal });
   const body = await text(reply);
-  if (reply.statusCode === 429 || reply.statusCode === 503) {
+  if (reply.statusCode === 429 || reply.statusCode === 503 || (reply.statusCode === 200 && isUnavailable(scan, body))) {
     counts.refused += 1;
     return false;
   }

@@ -10,8 +10,21 @@ interface Matches {
 
 interface Frame extends Matches {
   readonly frame: string;
+  readonly problem?: { readonly code: string };
   readonly filters?: readonly { readonly id: string; readonly stop: string; readonly next_scan_offset?: number }[];
   readonly others?: { readonly count: number; readonly matches: readonly Matches[] };
+}
+
+/** True if the stream ends with the retryable error `unavailable`. Throws unless the pages before it are exact. */
+export function isUnavailable({ matches }: Scan, reply: string): boolean {
+  const lines = reply.trimEnd().split('\n');
+  if ((JSON.parse(lines.at(-1)!) as Frame).problem?.code !== 'unavailable') return false;
+  const pages = lines.map((line) => JSON.parse(line) as Frame).filter(({ frame }) => frame === 'page');
+  for (const [id, own] of Map.groupBy(pages, (page) => Number(page.id))) {
+    const found = own.flatMap((page) => page.offsets ?? page.records?.map(({ offset }) => offset) ?? []);
+    if (found.some((offset, at) => offset !== matches[id]![at])) throw new Error(`Filter ${id} got [${found}].`);
+  }
+  return true;
 }
 
 /**
