@@ -27,6 +27,9 @@ export interface Counts {
 /** Without it, refused callers would take the cores that they share with the service. */
 const REFUSED_PAUSE_MS = 500;
 
+/** An upload that has waited for memory can run out of time on a busy machine, and then gets 408. */
+const RETRIED_STATUSES = new Set([408, 429, 503]);
+
 const { address, name } = workerData as CallersSetup;
 const load = [...LIMIT_LOADS, WORST_LOAD].find((one) => one.name === name)!;
 const nextScan = load.prepare();
@@ -64,7 +67,7 @@ async function send(scan: Scan, shard: string): Promise<boolean> {
   });
   if (reply.statusCode === 200 && load.stallMs !== undefined) await setTimeout(load.stallMs, undefined, { signal });
   const body = await text(reply);
-  if (reply.statusCode === 429 || reply.statusCode === 503 || (reply.statusCode === 200 && isUnavailable(scan, body))) {
+  if (RETRIED_STATUSES.has(reply.statusCode!) || (reply.statusCode === 200 && isUnavailable(scan, body))) {
     counts.refused += 1;
     return false;
   }
