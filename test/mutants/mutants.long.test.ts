@@ -58,9 +58,10 @@ beforeAll(() => {
     mkdirSync(dirname(path), { recursive: true });
     writeFileSync(path, transpile(readFileSync(join(ROOT, file), 'utf8')));
   }
-  // A test's service runs the bundled workers. They have no mistake, so plant only those of its main thread.
+  // A test's commands and its service's workers have no mistake, so plant only those of the service's main thread.
   mkdirSync(join(copy, 'dist'));
-  for (const folder of ['bundle', 'workers']) symlinkSync(join(ROOT, 'dist', folder), join(copy, 'dist', folder));
+  for (const folder of ['bundle', 'src', 'workers'])
+    symlinkSync(join(ROOT, 'dist', folder), join(copy, 'dist', folder));
   // Built test helpers look for their fixtures beside `dist`.
   symlinkSync(join(ROOT, 'test'), join(checkout, 'test'));
   symlinkSync(join(ROOT, 'node_modules'), join(copy, 'node_modules'));
