@@ -36,17 +36,24 @@ function start(env: Record<string, string>): Promise<TestService> {
 async function dial({ port }: TestService): Promise<Socket> {
   const socket = connect(port, '127.0.0.1');
   sockets.push(socket);
-  // Writing goes on while the service closes its side.
+  // The service may reset a connection that no test reads.
   socket.on('error', () => undefined);
   await once(socket, 'connect');
   return socket;
 }
 
-/** Writes one more byte of `what` every few milliseconds, until the connection closes. */
-function drip(socket: Socket, what: string): void {
-  const bytes = [...what];
+/**
+ * Sends `atOnce`, then one more byte of `slowly` every few milliseconds, and returns the answer. It stops in the tick in
+ * which the service gives up: a write after that could fail, and destroy the socket with the answer still unread.
+ */
+async function drip(service: TestService, atOnce: string, slowly: string): Promise<string> {
+  const socket = connect(service.port, '127.0.0.1');
+  sockets.push(socket);
+  socket.write(atOnce);
+  const bytes = [...slowly];
   const timer = setInterval(() => socket.write(bytes.shift() ?? 'x'), 5);
-  socket.once('close', () => clearInterval(timer));
+  service.app.server.once('clientError', () => clearInterval(timer));
+  return text(socket).finally(() => clearInterval(timer));
 }
 
 function problemIn(answer: string): Record<string, unknown> {
@@ -63,9 +70,7 @@ it('a connection that says nothing is answered 408 and closed', async () => {
 
 it('headers that come a byte at a time are answered 408, however steadily they come', async () => {
   const service = await start({ WINNOW_HTTP_HEADERS_TIMEOUT: '100ms' });
-  const socket = await dial(service);
-  drip(socket, 'GET /livez HTTP/1.1\r\nHost: x\r\nX-Slow: ');
-  const answer = await text(socket);
+  const answer = await drip(service, 'G', 'ET /livez HTTP/1.1\r\nHost: x\r\nX-Slow: ');
   expect(answer).toMatch(/^HTTP\/1\.1 408 /);
   const { request_id: id } = problemIn(answer);
   await eventually(async () => (await stat(service, 'winnow_requests_total', { outcome: 'invalid_request' })) === 1);
@@ -78,11 +83,9 @@ it('headers that come a byte at a time are answered 408, however steadily they c
 });
 
 it('a body that comes a byte at a time is answered 408 under its own id, and its slot comes back', async () => {
-  const service = await start({ WINNOW_HTTP_REQUEST_TIMEOUT: '200ms' });
-  const socket = await dial(service);
-  socket.write('POST /v1/scan HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\nContent-Length: 100000\r\n\r\n');
-  drip(socket, '{"v":1,');
-  const answer = await text(socket);
+  const service = await start({ WINNOW_HTTP_REQUEST_TIMEOUT: '1s' });
+  const head = 'POST /v1/scan HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\nContent-Length: 100000\r\n\r\n';
+  const answer = await drip(service, head, '{"v":1,');
   expect(answer).toMatch(/^HTTP\/1\.1 408 /);
   const { request_id: id } = problemIn(answer);
   await eventually(async () => (await stat(service, 'winnow_scans_running')) === 0);
@@ -144,7 +147,7 @@ it('a finished reply that its client does not take is cut after the reply time, 
 });
 
 it('a request that arrives too slowly is answered 408 and gives its slot back', async () => {
-  const service = await start({ WINNOW_HTTP_REQUEST_TIMEOUT: '200ms' });
+  const service = await start({ WINNOW_HTTP_REQUEST_TIMEOUT: '1s' });
   const request = open(service, { headers: { 'content-length': '100' } });
   onTestFinished(() => void request.destroy());
   request.write('{');
