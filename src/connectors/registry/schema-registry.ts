@@ -20,6 +20,7 @@ import {
   REGISTRY_MISSES_PER_TOPIC,
   REGISTRY_LIKELY_MISSES_OF_ALL,
   REGISTRY_LIKELY_MISSES_PER_TOPIC,
+  REGISTRY_QUEUED_LOOKUPS_MAX,
 } from '../../core/limits/registry-limits.js';
 import type { Diagnosis } from '../../core/record/diagnosis.js';
 import { ConfluentApi } from './confluent-api.js';
@@ -54,6 +55,8 @@ export class SchemaRegistry {
   /** Failed lookups have their own cache, so that garbage ids don't evict real schemas. */
   private readonly failed = new RecentlyUsed<Result>(SCHEMA_REGISTRY_COUNT_MAX, Infinity);
   private readonly running = new Map<string, Fetch>();
+  private queuedCount = 0;
+  private lastQueued: Promise<unknown> = Promise.resolve();
 
   constructor(settings: Omit<RegistryConnection, 'closed'>, clock: Clock) {
     const connection = { ...settings, closed: this.closing.signal };
@@ -68,16 +71,23 @@ export class SchemaRegistry {
 
   /**
    * Looks up the schemas that the records of `asker`, a topic or an input, name. If `asker` has had too many lookups
-   * that found nothing ("misses"), some names get no answer and `isFlooded` is set. Throws `unavailable` if the
-   * registry is down. A schema whose subjects fail the access check `owns` counts as unknown.
+   * that found nothing ("misses"), some names get no answer and `isFlooded` is set. With `needsAll`, those names wait
+   * in a queue instead. Throws `unavailable` if the registry is down, or that queue is full. A schema whose subjects
+   * fail the access check `owns` counts as unknown.
    */
-  async answer(names: readonly SchemaName[], asker: string, owns?: SubjectTest): Promise<SchemaAnswers> {
+  async answer(
+    names: readonly SchemaName[],
+    asker: string,
+    owns?: SubjectTest,
+    needsAll = false,
+  ): Promise<SchemaAnswers> {
     const distinct = [...new Set(names)];
     const answers: Answer[] = [];
     for (let at = 0; at < distinct.length; at += REGISTRY_FETCHES_PER_CALLER) {
-      const some = distinct
-        .slice(at, at + REGISTRY_FETCHES_PER_CALLER)
-        .map((name) => (owns === undefined ? this.answerOne(name, asker) : this.answerIfOwn(name, asker, owns)));
+      const some = distinct.slice(at, at + REGISTRY_FETCHES_PER_CALLER).map(async (name) => {
+        const answer = await (owns === undefined ? this.answerOne(name, asker) : this.answerIfOwn(name, asker, owns));
+        return answer ?? (needsAll ? this.answerInTurn(name, owns) : undefined);
+      });
       answers.push(...(await Promise.all(some)).filter((answer) => answer !== undefined));
     }
     const isFlooded = answers.length < distinct.length;
@@ -135,9 +145,23 @@ export class SchemaRegistry {
   /** Like {@link answerOne}. Another topic's schema is a miss, so the budget doesn't show which names exist. */
   private async answerIfOwn(name: SchemaName, asker: string, owns: SubjectTest): Promise<Answer | undefined> {
     if (!this.misses.allows(asker)) return undefined;
-    const answer = (await this.isOwn(name, owns)) ? await this.answerTo(name) : this.unknown(name);
+    const answer = await this.answerWithin(name, owns);
     if (answer.schema === null) this.misses.charge(asker);
     return answer;
+  }
+
+  /** Looks up a name that no budget allows. The registry gets one such lookup at a time, from all askers together. */
+  private async answerInTurn(name: SchemaName, owns: SubjectTest | undefined): Promise<Answer> {
+    if (this.queuedCount >= REGISTRY_QUEUED_LOOKUPS_MAX)
+      refuseUnavailable('has too many of our requests open. Try again');
+    this.queuedCount += 1;
+    const answer = this.lastQueued.then(() => this.answerWithin(name, owns));
+    this.lastQueued = answer.catch(() => undefined).then(() => (this.queuedCount -= 1));
+    return answer;
+  }
+
+  private async answerWithin(name: SchemaName, owns: SubjectTest | undefined): Promise<Answer> {
+    return owns === undefined || (await this.isOwn(name, owns)) ? this.answerTo(name) : this.unknown(name);
   }
 
   private answerTo(name: SchemaName): Promise<Answer> {

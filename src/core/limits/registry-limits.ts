@@ -25,6 +25,9 @@ export const REGISTRY_MISSES_OF_ALL = { burst: 256, perSecond: 16 } as const;
 export const REGISTRY_LIKELY_MISSES_PER_TOPIC = { burst: 16, perSecond: 1 } as const;
 export const REGISTRY_LIKELY_MISSES_OF_ALL = { burst: 64, perSecond: 4 } as const;
 
+/** Lookups of sparse scans that exceed those rates run one at a time. This many may wait, usually one for each scan. */
+export const REGISTRY_QUEUED_LOOKUPS_MAX = 256;
+
 /** Registries count ids upwards, so an id is likely if it is at most this far above the highest that was found. */
 export const REGISTRY_LIKELY_IDS_AHEAD = 1000;
 

@@ -125,11 +125,14 @@ export class FetchedSchemas {
     return own;
   }
 
-  /** Creates the schema cache for the tasks that read one topic or input. Unknown ids count against `asker`'s quota. */
-  metIn(asker: string, own?: OwnSchemas): MetSchemas {
+  /**
+   * Creates the schema cache for the tasks that read one topic or input. Unknown ids count against `asker`'s quota.
+   * With `needsAll`, ids beyond that quota are looked up too, but more slowly.
+   */
+  metIn(asker: string, own?: OwnSchemas, needsAll?: boolean): MetSchemas {
     // A restricted caller has its own quota of unknown ids, so it can't use up the quota of a topic.
     const ask: Ask = (names, patience) =>
-      this.inTime(this.registry.answer(names, own?.key ?? asker, own?.owns), patience);
+      this.inTime(this.registry.answer(names, own?.key ?? asker, own?.owns, needsAll), patience);
     return new MetSchemas(ask, own);
   }
 
@@ -202,8 +205,12 @@ export function metSchemas(
   fetched: FetchedSchemas | undefined,
   asker: string,
   own: OwnSchemas | undefined,
+  needsAll?: boolean,
 ): MetSchemas | undefined {
-  return fetched?.metIn(asker, own) ?? (own && new MetSchemas(async () => ({ answers: [], isFlooded: false }), own));
+  return (
+    fetched?.metIn(asker, own, needsAll) ??
+    (own && new MetSchemas(async () => ({ answers: [], isFlooded: false }), own))
+  );
 }
 
 /** The registry's answers about the schemas that a series of tasks has met. Each task of the series carries them. */

@@ -166,7 +166,8 @@ export async function driveSlices<Result>(
   // delivers their records unfiltered. A caller who may read only through a group must not be able to cause that, so
   // the ids in records that it sends inline are counted under a separate name.
   const mayFlood = isRestricted && segments.some(({ place }) => 'inline' in place);
-  const met = metSchemas(fetched, mayFlood ? `bytes sent for ${topic}` : topic, scan.ownSchemas);
+  // A sparse scan leaves out a record whose schema is unknown, so the registry itself must have said that.
+  const met = metSchemas(fetched, mayFlood ? `bytes sent for ${topic}` : topic, scan.ownSchemas, scan.spec.isSparse);
   let lateCompileSlices = 0;
   const driver: SliceDriver = {
     first: firstSliceTask(scan),

@@ -12,6 +12,7 @@ import {
   REGISTRY_LATEST_MS,
   REGISTRY_MISSES_OF_ALL,
   REGISTRY_MISSES_PER_TOPIC,
+  REGISTRY_QUEUED_LOOKUPS_MAX,
   REGISTRY_LIKELY_MISSES_PER_TOPIC,
   REGISTRY_REFERENCES_MAX,
   REGISTRY_REPLY_BYTES_MAX,
@@ -268,6 +269,24 @@ describe('a flood of unknown ids', () => {
     for (const topic of ids(1, 12)) await registry.answer(ids(1000 * topic, 100), `garbage-${topic}`);
     expect(mock.requests.length).toBeLessThanOrEqual(REGISTRY_MISSES_OF_ALL.burst + 12 * REGISTRY_FETCHES_PER_CALLER);
     expect(await registry.answer([7], 'orders')).toMatchObject({ answers: [{ schema: { id: 7 } }] });
+  });
+
+  it('makes those who need every answer wait in one queue of bounded length', async () => {
+    await registry.answer(ids(100_000, burst), 'garbage');
+    mock.add(200_001, '"long"');
+    mock.mishaps.push(status(403));
+    const asked = ids(200_000, REGISTRY_QUEUED_LOOKUPS_MAX + 1).map((id) =>
+      registry.answer([id], 'garbage', undefined, true),
+    );
+    // More lookups at once than REGISTRY_FETCHES_MAX would be refused.
+    const [failed, valid, ...rest] = await Promise.allSettled(asked);
+    expect([failed, rest.pop()]).toMatchObject([
+      { reason: { code: 'unavailable' } },
+      { reason: { code: 'unavailable' } },
+    ]);
+    expect(valid).toMatchObject({ value: { answers: [{ schema: { id: 200_001 } }] } });
+    for (const one of rest) expect(one).toMatchObject({ value: { answers: [{ schema: null }], isFlooded: false } });
+    expect(await registry.answer([300_000], 'garbage', undefined, true)).toMatchObject({ isFlooded: false });
   });
 
   it('is not what many real schemas are', async () => {

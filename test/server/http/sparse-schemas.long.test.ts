@@ -1,5 +1,6 @@
 /** What a record with an unknown schema does to a sparse scan, and to other scans, when there is a schema registry. */
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { REGISTRY_MISSES_PER_TOPIC } from '../../../src/core/limits/registry-limits.js';
 import { newCatalog } from '../../support/catalog/catalog.js';
 import { ask, framesOfText, serviceWith, stopServices, type TestService } from '../../support/http-service.js';
 import { MockRegistry } from '../../support/mock-registry.js';
@@ -53,6 +54,19 @@ it('a group stops at the record, also in a sparse scan', async () => {
   expect(bound).toMatchObject({ status: 200 });
   const { last } = await scan(3, { filters: [{ id: 'group', group: 'readers' }, DROPS] });
   expect(last).toMatchObject({ filters: [{ id: 'group', ...STOPPED }], others: { count: 1 } });
+});
+
+it('a flood of invalid ids keeps no valid id from being looked up', async () => {
+  const floodCount = 3 * REGISTRY_MISSES_PER_TOPIC.burst;
+  registry.add(1_000_000 + floodCount, '{"type":"record","name":"R","fields":[{"name":"n","type":"int"}]}');
+  const records = Array.from({ length: floodCount + 1 }, (_, offset) => {
+    const payload = Buffer.from([0, 0, 0, 0, 0, 2]);
+    payload.writeUInt32BE(1_000_000 + offset, 1);
+    return { offset, payload: payload.toString('base64') };
+  });
+  const { last, leftOut } = await scan(0, { source: { ...SOURCE, topic: 'flooded' }, segments: [{ records }] });
+  expect(last).toMatchObject({ others: { matches: [{ id: 'drops', offsets: [floodCount] }] } });
+  expect(leftOut.flatMap((frame) => frame['records'])).toHaveLength(floodCount);
 });
 
 it('nothing is left out while the registry is down', async () => {
