@@ -9,9 +9,14 @@ import { startForwardingProxy } from './forwarding-proxy.js';
 const topic = 'forwarded-pages';
 const broker = sharedBroker();
 const client = KafkaClient.start(broker.address);
-const drivers = { java: new Driver('java'), librdkafka: new Driver('librdkafka') };
+const drivers = {
+  java: new Driver('java'),
+  librdkafka: new Driver('librdkafka'),
+  kafkajs: new Driver('kafkajs'),
+  'kafka-go': new Driver('kafka-go'),
+};
 
-afterAll(() => Promise.all([client.stop(), drivers.java.stop(), drivers.librdkafka.stop(), stopServices()]));
+afterAll(() => Promise.all([client.stop(), ...Object.values(drivers).map((driver) => driver.stop()), stopServices()]));
 
 const WAIT = { timeout: 60_000, interval: 100 };
 
@@ -86,4 +91,37 @@ it('gives Java and librdkafka exactly the matches, and leads them to the end of 
   // The producer's next transaction begins only after the marker of the last one is written, so the end is then known.
   await produce('.x...', { transaction: `${topic}-a` });
   await expectAllAtEnd();
+});
+
+it('gives kafkajs and kafka-go exactly the matches, if the proxy itself skips pages without a match', async () => {
+  const skipped = `${topic}-skipped`;
+  await client.createTopic(skipped);
+  await produce(`.x.x${'.'.repeat(40)}x${'.'.repeat(40)}`, { topic: skipped });
+  const scan = { filters: [{ id: 'reader', dialect: 'cel', filter_text: 'isMatch' }], max_examined: 10 };
+  const proxy = await startForwardingProxy(broker.address, await serviceWith(), scan, true);
+  onTestFinished(proxy.stop);
+  const readers = (['kafkajs', 'kafka-go'] as const).map((library) => {
+    const group = `${skipped}-${library}`;
+    return {
+      group,
+      consumer: drivers[library].open({ address: proxy.address, topic: skipped, clientId: group, group }),
+    };
+  });
+
+  async function expectAllAt(end: number, matches: number[]): Promise<void> {
+    for (const { group, consumer } of readers) {
+      await vi.waitFor(() => {
+        expect([...proxy.errors, ...consumer.errors]).toEqual([]);
+        expect(
+          consumer.records.map(({ offset }) => offset),
+          consumer.describe(),
+        ).toEqual(matches);
+        expect(proxy.fetchOffsets.get(group), consumer.describe()).toBe(end);
+      }, WAIT);
+    }
+  }
+
+  await expectAllAt(85, [1, 3, 44]);
+  await produce('.x.', { topic: skipped });
+  await expectAllAt(88, [1, 3, 44, 86]);
 });

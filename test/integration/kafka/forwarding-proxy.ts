@@ -23,28 +23,34 @@ const HOST = '127.0.0.1';
 const FETCH_KEY = 1;
 /** From this version of Fetch on, the headers end in tagged fields. No client or broker sets any. */
 const TAGGED_FROM = 12;
+/** The newest version of Fetch that kafka-go's Reader sends. The other tested libraries send newer ones. */
+const KAFKA_GO_FETCH_MAX = 10;
 
 export interface ForwardingProxy {
   readonly address: string;
-  /** By client id: the offset of its latest Fetch. */
+  /** By client id: the offset at which the broker got its latest Fetch. */
   readonly fetchOffsets: ReadonlyMap<string, number>;
   /** What went wrong in the proxy. */
   readonly errors: readonly unknown[];
   stop(): void;
 }
 
-/** `members` go into each scan's request, and must include `filters`. */
+/**
+ * `members` go into each scan's request, and must include `filters`. With `skipsItself`, the proxy forwards no page
+ * without a match, as the guide says for kafkajs and kafka-go.
+ */
 export async function startForwardingProxy(
   brokerAddress: string,
   service: { readonly port: number },
   members: object,
+  skipsItself = false,
 ): Promise<ForwardingProxy> {
   const brokerPort = Number(brokerAddress.split(':')[1]);
   const fetchOffsets = new Map<string, number>();
   const errors: unknown[] = [];
   const sockets: Socket[] = [];
 
-  async function scan(request: FetchRequest, fetched: FetchedPartition): Promise<Uint8Array> {
+  async function scan(request: FetchRequest, fetched: FetchedPartition): Promise<Page> {
     const { offset } = request.partitions.find((one) => keyOf(one) === keyOf(fetched))!;
     const aborted = (fetched.aborted ?? []).map(({ producerId, firstOffset }) => ({
       producer_id: producerId,
@@ -67,11 +73,13 @@ export async function startForwardingProxy(
       body,
     });
     if (reply.status !== 200) throw new Error(`The scan got ${reply.status}: ${reply.text}`);
-    return batchesOf(decodeMsgpackFrames(reply.bytes)[0] as Page).bytes;
+    return decodeMsgpackFrames(reply.bytes)[0] as Page;
   }
 
   async function serve(client: Socket, broker: Socket): Promise<void> {
     const replies = readMessages(broker);
+    /** By partition: the consumer's offset, and the offset up to which no match follows it. */
+    const gaps = new Map<string, { from: bigint; to: bigint }>();
     const exchange = async (...parts: Uint8Array[]): Promise<Buffer> => {
       writeMessage(broker, parts);
       const { value, done } = await replies.next();
@@ -87,12 +95,21 @@ export async function startForwardingProxy(
       const tagBytes = version >= TAGGED_FROM ? 1 : 0;
       const clientIdEnd = 10 + message.readInt16BE(8);
       const request = readFetchRequest(message.subarray(clientIdEnd + tagBytes), version);
-      for (const { offset } of request.partitions)
-        fetchOffsets.set(message.toString('utf8', 10, clientIdEnd), Number(offset));
+      const ownOffsets = new Map(request.partitions.map((asked) => [keyOf(asked), asked.offset]));
+      for (const asked of request.partitions) {
+        const gap = gaps.get(keyOf(asked));
+        if (gap?.from === asked.offset) Object.assign(asked, { offset: gap.to });
+        fetchOffsets.set(message.toString('utf8', 10, clientIdEnd), Number(asked.offset));
+      }
       const answer = await exchange(message.subarray(0, clientIdEnd + tagBytes), writeFetchRequest(request, version));
       const reply = readFetchReply(answer.subarray(4 + tagBytes), version);
       for (const fetched of reply.partitions) {
-        if (fetched.records?.length) Object.assign(fetched, { records: await scan(request, fetched), aborted: [] });
+        const page = fetched.records?.length ? await scan(request, fetched) : undefined;
+        if (page !== undefined) Object.assign(fetched, { records: batchesOf(page).bytes, aborted: [] });
+        if (!skipsItself || (page !== undefined && batchesOf(page).offsets.length > 0)) continue;
+        const from = ownOffsets.get(keyOf(fetched))!;
+        if (page?.next_scan_offset !== undefined) gaps.set(keyOf(fetched), { from, to: BigInt(page.next_scan_offset) });
+        Object.assign(fetched, { records: new Uint8Array() }, version <= KAFKA_GO_FETCH_MAX && { highWatermark: from });
       }
       writeMessage(client, [answer.subarray(0, 4 + tagBytes), ...writeFetchReply(reply, version)]);
     }
