@@ -23,12 +23,11 @@ export class CallLimit {
   }
 }
 
-/** Repeats the call after a 429, a lost connection, and whatever else is `retryable`, or if its result `isCutOff`. */
-export async function retry<T>(call: () => Promise<T>, isCutOff: (result: T) => boolean): Promise<T> {
+/** Repeats the call after a 429, a lost connection, and whatever else is `retryable`. */
+export async function retry<T>(call: () => Promise<T>): Promise<T> {
   for (let round = 1; ; round++) {
     try {
-      const result = await call();
-      if (!isCutOff(result) || round === ROUNDS_MAX) return result;
+      return await call();
     } catch (error) {
       if (!(error instanceof WinnowError && error.retryable) || round === ROUNDS_MAX) throw error;
     }

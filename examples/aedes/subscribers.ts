@@ -88,7 +88,7 @@ export class Subscribers {
     if (list.length === 0 || records.length === 0) return;
     let result: SparseScanResult;
     try {
-      result = await retry(() => this.#scan(list, records), isCancelled);
+      result = await retry(() => this.#scan(list, records));
     } catch (error) {
       for (const one of list) one.fail(error as Error);
       return;
@@ -130,11 +130,6 @@ export class Subscribers {
       count: 1000,
     });
   }
-}
-
-/** True if Winnow shut down during the scan. That is no filter's fault, so the whole scan is sent again. */
-function isCancelled({ stopped }: SparseScanResult): boolean {
-  return [...stopped.values()].some(({ stop }) => stop === 'cancelled');
 }
 
 /** What a warning says, without the counts, example values and advice, which vary with the sampled messages. */
