@@ -13,7 +13,7 @@ import { computeMemoryShares } from '../config/memory-shares.js';
 import { listenersCluster, sharedRegistryWarning } from '../config/registries.js';
 import { COMMON_CODECS } from '../core/codecs.js';
 import { LoopDelayGuard } from '../server/admission/loop-delay.js';
-import { MEMORY_CHECK_PERIOD_MS, MemoryGuard } from '../server/admission/memory-guard.js';
+import { MemoryGuard } from '../server/admission/memory-guard.js';
 import { PROCESS_ROOMS } from '../search/room.js';
 import type { Audit } from '../server/audit/audit.js';
 import { openAudit } from '../server/audit/open-audit.js';
@@ -61,6 +61,7 @@ import { type Runtime, type RuntimeOptions, startRuntime } from './runtime.js';
 import { optionMembers } from '../engine/scan/plan/plan-options.js';
 import { SocketThreads } from '../connectors/remote/socket-threads.js';
 import { handOver, stopService } from './stop-service.js';
+import { watchMemory } from './watch-memory.js';
 import { type DialectDetails, EVALUATOR_VERSION } from '../api/capabilities.js';
 
 /** The HTTP instance, with its routes built. */
@@ -275,11 +276,10 @@ async function startWithCatalog(config: Config, options: ServiceOptions, renewal
   const sharing = sharedRegistryWarning(config);
   if (sharing !== undefined) log.warn({}, sharing);
   loopDelays.enable();
-  const checkMemory = (): void => {
-    memory.check(process.memoryUsage.rss(), PROCESS_CLOCK.nowMs());
+  const stopWatchingMemory = watchMemory(config.memory.max, (residentBytes) => {
+    memory.check(residentBytes, PROCESS_CLOCK.nowMs());
     running().admission.inlineBytes.setScarce(memory.isScarce, PROCESS_CLOCK.nowMs());
-  };
-  const memoryTimer = setInterval(checkMemory, MEMORY_CHECK_PERIOD_MS).unref();
+  });
   groupMonitor?.start();
   cache.start();
   renewals.start();
@@ -308,7 +308,7 @@ async function startWithCatalog(config: Config, options: ServiceOptions, renewal
   const listener = new HttpListener(app, log);
   const stop = async (graceMs: number): Promise<void> => {
     renewals.stop();
-    clearInterval(memoryTimer);
+    stopWatchingMemory();
     await stopService(app.server, listener, runtime, graceMs, kafka?.listener);
     await audit?.close();
     groupMonitor?.stop();
