@@ -107,9 +107,9 @@ export class Subscribers {
       if (problem !== undefined) one.fail(new Error(problem.detail));
       const stopped = result.stopped.get(one.id);
       if (stopped === undefined) continue;
-      // A filter that used up a budget goes on alone, as long as it gets further.
+      // A filter that used up a budget goes on alone, as long as it gets further. Others may have used up its time.
       const rest = records.filter(({ offset }) => Number(offset) >= (stopped.next_scan_offset ?? 0));
-      if (rest.length < records.length) await this.#judgeList([one], rest, verdicts);
+      if (list.length > 1 || rest.length < records.length) await this.#judgeList([one], rest, verdicts);
       else one.fail(new Error(`The filter stopped at a message: ${stopped.stop}.`));
     }
   }

@@ -180,6 +180,19 @@ it('repeats a scan that a shutdown has cancelled, and disconnects nobody', async
   expect([[...verdict.selectedBy], failures]).toEqual([[subscriber], []]);
 });
 
+it('scans a filter alone that a slow neighbour has kept from the first message', async () => {
+  const winnow = new Winnow({ address: (await serviceWith()).address });
+  const subscribers = new Subscribers(winnow);
+  const failures: Error[] = [];
+  await subscribers.add('n < 0', (error) => void failures.push(error));
+  const subscriber = await subscribers.add('n > 0', (error) => void failures.push(error));
+  const [stopped, none] = [new Map([[subscriber.id, { stop: 'deadline' }]]), new Map()];
+  const late = { stopped, leftOut: [], matches: none, warnings: none, hints: none, refused: none };
+  vi.spyOn(winnow, 'scanSparse').mockResolvedValueOnce(late as never);
+  const [verdict] = await subscribers.judge([{ offset: 0, payload_text: '{"n":1}' }], () => true);
+  expect([[...verdict.selectedBy], failures]).toEqual([[subscriber], []]);
+});
+
 it('refuses a stored session with a filter, whose waiting messages would pass unfiltered', async () => {
   const aedes = await startAedes((await serviceWith()).address);
   await expect(connect(aedes.url, { username: 'n > 0', clean: false, clientId: 'a' })).rejects.toThrow(
