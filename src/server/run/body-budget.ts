@@ -2,7 +2,7 @@
  * Counts one large request body against `admission.inline_bytes_max` (docs/contract/scan-protocol.md §4).
  *
  * The request waits for its share of the budget before the body is read. Meanwhile the body stays with the client, so a
- * waiting request costs no memory. For example, with the default of 256 MiB, three bodies of 59 MiB are read at once.
+ * waiting request costs no memory. For example, with a budget of 256 MiB, three bodies of 59 MiB are read at once.
  *
  * A chunked body has no announced size, so its share doubles as it arrives. Several such bodies could use up the budget
  * and then wait for each other. To avoid that deadlock, one body at a time may grow beyond the budget (an "overdraft").

@@ -13,6 +13,7 @@ import { MARK_NULL_PAYLOAD, MARK_ODD_HEADERS } from '../../../core/record/record
 import { SLOT_INTEGER, SLOT_MISSING, SLOT_PLAIN, SLOT_STRING, type Slots } from '../../../core/record/slots.js';
 import type { ValueTape } from '../../../core/record/value-tape.js';
 import { FOREIGN_CODEC, NO_REASON, type Reason } from '../../../core/record/verdict.js';
+import { WorkBudget } from '../work-budget.js';
 import type { HeaderReader } from './deps.js';
 import type { Unescaper } from './literal-table.js';
 
@@ -21,7 +22,6 @@ const HEADERS_KEY = { unescaped: new TextEncoder().encode('headers'), unescape: 
 
 /** Codes in the content type header `agdx.ct` that name a codec run 0…8 (docs/contract/codecs.md §1). */
 const CONTENT_TYPE_CODE_MAX = 8;
-import { WorkBudget } from '../work-budget.js';
 
 /** Where and when a record was logged. The time is in microseconds, and 0 if the log has none. A `Frame` fits. */
 export interface LogEntry {
