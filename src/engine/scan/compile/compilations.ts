@@ -4,15 +4,18 @@
  *
  * Invariants:
  * - A compilation holds all that it has compiled, so it doesn't depend on what the worker's caches evict.
- * - The largest compilation that is still wanted is never dropped. So however many lists compete, one of them gets done.
+ * - The oldest large compilation that is still wanted is never dropped, and one that is dropped keeps its place in the
+ *   queue. So however many lists compete, each of them gets done.
  */
 import type { Clock } from '../../../core/clock.js';
 import { withExtraTime } from '../../../core/extra-time.js';
 import {
   COMPILATION_ABANDONED_MS,
   COMPILATIONS_BYTES_MAX,
+  EVICTED_KEYS_MAX,
   PROGRAM_IDLE_MS,
 } from '../../../core/limits/compiled-limits.js';
+import { RecentlyUsed } from '../../../core/recently-used.js';
 import { noCounters } from '../counters.js';
 import type { SliceCounters } from '../task.js';
 
@@ -34,6 +37,8 @@ interface Compilation {
   readonly steps: CompileSteps;
   readonly cost: CompileCost;
   readonly keys: string[];
+  /** Its place in the queue. The lowest is the oldest. */
+  place: number;
   pausedAtMs: number;
 }
 
@@ -44,10 +49,12 @@ export class Compilations {
   /** How often a compilation has paused. */
   pauses = 0;
   readonly #byKey = new Map<string, Compilation>();
+  /** By key, the places of compilations that were dropped while they were wanted. */
+  readonly #droppedPlaces = new RecentlyUsed<number>(EVICTED_KEYS_MAX, Infinity);
   readonly #clock: Clock;
   readonly #bytesMax: number;
 
-  /** `bytesMax` bounds all compilations but the largest. */
+  /** `bytesMax` bounds all compilations but the oldest large one. */
   constructor(clock: Clock, bytesMax: number = COMPILATIONS_BYTES_MAX) {
     this.#clock = clock;
     this.#bytesMax = bytesMax;
@@ -59,7 +66,7 @@ export class Compilations {
    */
   run(key: string, start: (cost: CompileCost) => CompileSteps, isSliceOver: () => boolean): SliceCounters | undefined {
     const startedAtMs = this.#clock.nowMs();
-    let running = this.#byKey.get(key) ?? newCompilation(key, start);
+    let running = this.#byKey.get(key) ?? this.#start(key, start);
     let isDone = true;
     try {
       isDone = withExtraTime(() => {
@@ -88,15 +95,29 @@ export class Compilations {
     const nowMs = this.#clock.nowMs();
     const isAbandoned = ({ pausedAtMs }: Compilation): boolean => nowMs - pausedAtMs > COMPILATION_ABANDONED_MS;
     const isSmall = ({ cost }: Compilation): boolean => cost.bytes < SMALL_SHARE * this.#bytesMax;
-    const all = [...new Set(this.#byKey.values())];
-    const [largest] = all.toSorted((a, b) => +isAbandoned(a) - +isAbandoned(b) || b.cost.bytes - a.cost.bytes);
-    const droppable = all.reverse().sort((a, b) => +isAbandoned(b) - +isAbandoned(a) || +isSmall(a) - +isSmall(b));
-    let bytes = all.reduce((sum, one) => sum + (one === largest ? 0 : one.cost.bytes), 0);
+    const droppable = [...new Set(this.#byKey.values())].sort(
+      (a, b) => +isAbandoned(b) - +isAbandoned(a) || +isSmall(a) - +isSmall(b) || b.place - a.place,
+    );
+    const oldest = droppable.findLast((one) => !isSmall(one));
+    let bytes = droppable.reduce((sum, one) => sum + (one === oldest ? 0 : one.cost.bytes), 0);
     for (const one of droppable) {
-      if (nowMs - one.pausedAtMs <= PROGRAM_IDLE_MS && (one === largest || bytes <= this.#bytesMax)) continue;
-      if (one !== largest) bytes -= one.cost.bytes;
+      if (nowMs - one.pausedAtMs <= PROGRAM_IDLE_MS && (one === oldest || bytes <= this.#bytesMax)) continue;
+      if (one !== oldest) bytes -= one.cost.bytes;
+      // The second key identifies the result, so that a retry with another first key finds the place.
+      if (!isAbandoned(one)) this.#droppedPlaces.set(one.keys[1] ?? one.keys[0]!, one.place, 0);
       this.#drop(one);
     }
+  }
+
+  #start(key: string, start: (cost: CompileCost) => CompileSteps): Compilation {
+    const cost: CompileCost = { counters: noCounters(), bytes: 0 };
+    return { steps: start(cost), cost, keys: [key], place: this.#takePlace(key) ?? this.pauses, pausedAtMs: 0 };
+  }
+
+  #takePlace(key: string): number | undefined {
+    const place = this.#droppedPlaces.get(key);
+    this.#droppedPlaces.delete(key);
+    return place;
   }
 
   /** Returns the compilation to go on with, now that `own` has said what it makes. */
@@ -104,15 +125,11 @@ export class Compilations {
     const joined = this.#byKey.get(resultKey) ?? own;
     if (joined === own) own.keys.push(resultKey);
     else joined.keys.push(...own.keys);
+    joined.place = Math.min(joined.place, this.#takePlace(resultKey) ?? Infinity);
     return joined;
   }
 
   #drop({ keys }: Compilation): void {
     for (const key of keys) this.#byKey.delete(key);
   }
-}
-
-function newCompilation(key: string, start: (cost: CompileCost) => CompileSteps): Compilation {
-  const cost: CompileCost = { counters: noCounters(), bytes: 0 };
-  return { steps: start(cost), cost, keys: [key], pausedAtMs: 0 };
 }

@@ -34,6 +34,17 @@ it('lists that each exceed the memory get done one after the other, and a small 
   expect(startsOf('c')).toBeGreaterThan(1);
 });
 
+it('a list gets done although larger lists keep coming', () => {
+  const { step, startsOf } = newWorker();
+  const larger = [0, 1, 2].map((caller) => ({ caller, version: 0 }));
+  let rounds = 0;
+  do {
+    for (const list of larger) if (step(`${list.caller} ${list.version}`, 8 * BYTES_MAX)) list.version += 1;
+  } while (!step('list', 2 * BYTES_MAX) && ++rounds < 100);
+  expect(rounds).toBeLessThan(50);
+  expect(startsOf('list')).toBeGreaterThan(1);
+});
+
 it('an abandoned list gives way to a smaller one that is wanted', () => {
   const { clock, step, startsOf } = newWorker();
   step('abandoned', 100 * BYTES_MAX);
