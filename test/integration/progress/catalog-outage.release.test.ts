@@ -70,7 +70,9 @@ it.concurrent.for(LIBRARIES)(
       let reader = new Reader(client, address, view, view);
       onTestFinished(() => reader.stop('SIGKILL'));
       const story = (): string => [`After an outage from its ${moment} on`, ...new Set(reader.errors)].join('\n');
-      await outage.runAt(keys);
+      const over = outage.runAt(keys);
+      await eventually(() => expect(outage.hasBegun, story()).toBe(true));
+      await over;
       await eventually(() => expect(reader.hasEnded || reader.lines.length > 0, story()).toBe(true));
       expect.soft(reader.hasEnded, story()).toBe(GIVING_UP[library.name]?.includes(moment) ?? false);
       if (reader.hasEnded) reader = new Reader(client, address, view, view);
@@ -87,6 +89,10 @@ class Outage {
 
   constructor(file: string) {
     this.#file = file;
+  }
+
+  get hasBegun(): boolean {
+    return this.#onRequest === undefined;
   }
 
   /** Sees each request before the listener does. A request begins with its length and its API key. */
