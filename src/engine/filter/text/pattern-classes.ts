@@ -60,10 +60,11 @@ const PROPERTY_BYTES: ReadonlyMap<string, number> = new Map(
   REGEX_PROGRAM_COSTS.properties.flatMap(({ bytes, names }) => names.map((name) => [name, bytes] as const)),
 );
 
+/** The cost of `.`. */
+export const ANY_BUT_NEWLINE_BYTES: number = classBytes(complementRanges([[0x0a, 0x0a]]));
+
 /** Reads the classes, escapes and literals of one pattern. Indices are UTF-16. */
 export class PatternClasses {
-  /** Cost of `.`. */
-  readonly anyButNewline = classBytes(complementRanges([[0x0a, 0x0a]]));
   private readonly pattern: string;
   private readonly caseInsensitive: boolean;
   private readonly refuseAt: RefuseAt;

@@ -11,7 +11,7 @@
  */
 import { REGEX_PROGRAM_COSTS, REGEX_STEPS } from './regex-costs.js';
 import { type RefuseAt, refuseIn } from '../../../core/text-place.js';
-import { matchAt, PatternClasses, refuseDeeper } from './pattern-classes.js';
+import { ANY_BUT_NEWLINE_BYTES, matchAt, PatternClasses, refuseDeeper } from './pattern-classes.js';
 
 const { state, alternate } = REGEX_PROGRAM_COSTS;
 
@@ -157,7 +157,7 @@ export class PatternWalk {
         return { bytes: state, steps: 1, isEmptyWidth: true };
       case '.':
         this.at += 1;
-        return { bytes: this.classes.anyButNewline, steps: 1, isEmptyWidth: false };
+        return { bytes: ANY_BUT_NEWLINE_BYTES, steps: 1, isEmptyWidth: false };
       case '\\': {
         const assertion = matchAt(/\\(?:[AzB<>]|b(?:\{(?:start|end)(?:-half)?\})?)/y, this.pattern, start);
         if (assertion !== null) {

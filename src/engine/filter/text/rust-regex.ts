@@ -25,6 +25,7 @@ import { regexSteps, withoutCaptures } from './pattern-size.js';
 import { RegexCache } from './regex-cache.js';
 import { RegexInstance, type RegexProgram, UNLIMITED_FUEL } from './regex-instance.js';
 import type { CompiledRegex, RegexEngine } from './regex.js';
+import { isSimplePattern } from './simple-pattern.js';
 
 /**
  * Engine flag for simple Unicode case folding. Patterns cannot hold flags of their own
@@ -78,7 +79,7 @@ export function rustRegexEngine(
       const source = toSource(pattern, caseInsensitive);
       const asciiSource = forAsciiTexts(source);
       try {
-        if (!isValidated) validate(shared, source, asciiSource);
+        if (!isValidated && !isSimplePattern(source)) validate(shared, source, asciiSource);
       } catch (thrown) {
         // The message quotes the pattern as we rewrote it. Compile again to get one that shows the user's own text.
         if (thrown instanceof Refusal && source !== pattern) shared.compile(pattern, COMPILE_FUEL_MAX);
@@ -121,7 +122,7 @@ class RustRegex implements CompiledRegex {
   constructor(instances: Instances, pattern: string, source: string, asciiSource: string) {
     this.#instances = instances;
     this.#steps = regexSteps(pattern);
-    this.#full = { source, program: undefined };
+    this.#full = { source, program: instances.shared.find(source) };
     this.#ascii = asciiSource === source ? this.#full : { source: asciiSource, program: undefined };
   }
 
@@ -131,8 +132,8 @@ class RustRegex implements CompiledRegex {
     const steps = this.#steps * (end - start + 1);
     if (steps > budget.stepsLeft) return this.#searchCharged(form, bytes, start, end, budget);
     budget.stepsLeft -= steps;
-    // Otherwise one text beyond ASCII would compile the large forms of a whole list.
-    if (form !== this.#ascii && !form.program?.pointer && this.#lacksLiterals(bytes, start, end, budget)) return false;
+    // PERF: in a long list of filters, most patterns never meet a text with their literals, and so are never compiled.
+    if (!form.program?.pointer && this.#lacksLiterals(bytes, start, end, budget)) return false;
     const program = this.#findProgram(form, budget);
     return (
       searchShared(program, bytes, start, end, budget, UNLIMITED_FUEL) ??

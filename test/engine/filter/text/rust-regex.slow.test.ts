@@ -176,7 +176,7 @@ test('a large pattern is not compiled again for each long text', () => {
 
 test('4,096 short patterns stay compiled together', () => {
   const own = rustRegexEngine(module);
-  const all = Array.from({ length: 4096 }, (_, n) => own.compile(`^/shops/${n}/(orders|refunds)/[0-9]+$`, false));
+  const all = Array.from({ length: 4096 }, (_, n) => own.compile(`^/shops/${n}/(orders|refunds)/[0-9]+$`, true));
   const [text, budget] = [utf8('/shops/7/orders/17'), new WorkBudget()];
   const findMatching = () => all.flatMap((regex, n) => (regex.search(text, 0, text.length, budget) ? n : []));
   expect(findMatching()).toEqual([7]);
@@ -202,8 +202,9 @@ test('the memory for regexes grows with the share of a worker', () => {
 
 test('of a list that is a little too large most stays compiled, until another list takes its place', () => {
   const own = rustRegexEngine(module, 88 * MIB);
+  // Without literals, every pattern is compiled for every text.
   const listOf = (length: number, name: string): CompiledRegex[] =>
-    Array.from({ length }, (_, n) => own.compile(`^${n}${name}.{0,400}$`, false, true));
+    Array.from({ length }, (_, n) => own.compile(`(?i)^${n}${name}.{0,400}$`, false, true));
   const large = listOf(135, 'a');
   const { work } = searchAll(large, '7a');
   const again = searchAll(large, '7a');
