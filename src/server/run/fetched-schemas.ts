@@ -187,7 +187,8 @@ export class FetchedSchemas {
     let giveUp!: () => void;
     const gaveUp = new Promise<never>((_, reject) => (giveUp = () => reject(new Refusal(TOO_SLOW))));
     const waitMs = signals.some(({ aborted }) => aborted) ? 0 : deadlineAtMs - this.clock.nowMs();
-    const timer = setTimeout(giveUp, Math.max(0, waitMs));
+    // A timer can fire up to 1 ms early. A scan would then fail as a whole, instead of stopping with `deadline`.
+    const timer = setTimeout(giveUp, waitMs > 0 ? Math.ceil(waitMs) + 1 : 0);
     for (const signal of signals) signal.addEventListener('abort', giveUp);
     try {
       return await Promise.race([fetch, gaveUp]);

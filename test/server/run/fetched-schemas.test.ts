@@ -1,7 +1,7 @@
 /** The answers that go with a series of tasks stay bounded, and "unknown" doesn't last. */
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import type { SchemaName } from '../../../src/engine/codec/schema-source.js';
-import { MetSchemas } from '../../../src/server/run/fetched-schemas.js';
+import { FetchedSchemas, MetSchemas } from '../../../src/server/run/fetched-schemas.js';
 
 const PATIENCE = { deadlineAtMs: Infinity, signals: [] };
 
@@ -31,4 +31,17 @@ it('forgets unknown names and a flood after a task that wanted nothing', async (
   expect([namesIn(met), met.answers!.isFlooded]).toEqual([[1, 2], true]);
   await met.fetch(undefined, PATIENCE);
   expect([namesIn(met), met.answers!.isFlooded]).toEqual([[2], false]);
+});
+
+it('gives up on a slow registry only when the deadline has surely passed', async () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const silent = { answer: () => new Promise(() => undefined) };
+  const met = new FetchedSchemas(silent as never, [], { nowMs: () => 0 } as never).metIn('t');
+  const gaveUp = vi.fn<(thrown: unknown) => void>();
+  met.fetch([1], { deadlineAtMs: 100.5, signals: [] }).catch(gaveUp);
+  await vi.advanceTimersByTimeAsync(101);
+  expect(gaveUp).not.toHaveBeenCalled();
+  await vi.advanceTimersByTimeAsync(1);
+  expect(gaveUp).toHaveBeenCalledWith(expect.objectContaining({ code: 'unavailable' }));
 });
