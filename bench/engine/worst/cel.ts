@@ -1,6 +1,6 @@
 /**
  * The CEL functions and forms that make values, each on what it is slowest on. Most run in a loop until the work of
- * their condition is used up, so the times show whether that work is priced right.
+ * their condition or the filter's budget is used up, so the times show whether that work is priced right.
  */
 import type { WorstCase } from './worst-case.js';
 
@@ -38,7 +38,23 @@ function randomBits(count: number): string {
   return Array.from({ length: count }, () => ((seed = (seed * 48_271) % 2_147_483_647) >> 9) & 1).join('');
 }
 
+/** Four loops of `rounds`, which each stay within a condition's limit, so that only the filter's budget can end them. */
+function inFourLoops(name: string, condition: string, rounds: number, more: object): WorstCase {
+  return {
+    name: `${name}: 4 loops over \`${condition}\``,
+    payload: () => Buffer.from(JSON.stringify({ a: Array(rounds).fill(0), ...more })),
+    filters: [{ dialect: 'cel', document: Array(4).fill(`a.exists(x, ${condition})`).join(' || ') }],
+  };
+}
+
+const WORDS = Array.from({ length: 1000 }, (_, at) => `k${at}`);
+
 export const CEL_CASES: WorstCase[] = [
+  inFourLoops('plain operations', 'b.exists(y, x + y < 0)', 390, { b: Array(1000).fill(0) }),
+  inFourLoops('a text that is only mentioned', 's.startsWith("b")', 330, { s: 'a'.repeat(100_000) }),
+  inFourLoops('a text that is decoded anew', 'b.exists(y, y == "b")', 330, { b: ['\n'.repeat(100_000)] }),
+  inFourLoops('random bits', 's.indexOf("0101010101010101012") > 0', 330, { s: randomBits(100_000) }),
+  inFourLoops('short texts', '"zz" in b', 4000, { b: WORDS }),
   onText('large patterns', 4, 's.matches("[01]*1[01]{1000}[01]{1000}[xy]")', () => randomBits(64_000)),
   onText('short patterns with many states', 4, 's.matches("[01]*1[01]{20}[xy]")', randomBits),
   onText('texts that almost fit', 250, 's.contains("aaba")', (bytes) => 'a'.repeat(bytes)),

@@ -55,6 +55,10 @@ export const PATTERN_STEP_WORK = 2;
  */
 export const REFERENCE_CALL_WORK = 128;
 
+/** What such a call is charged on top, and the same for the functions that also encode their texts as UTF-8. */
+export const REFERENCE_CALL_SURCHARGE = 160;
+export const TEXT_CALL_SURCHARGE = 448;
+
 /** Each part that `split` or `replace` cuts from a text takes up to 0.5 µs. */
 export const PIECE_WORK = 64;
 
@@ -80,14 +84,31 @@ export const COPY_WORK_FACTOR = 8;
 export const FILTER_WORK_MAX = 4 * EXPRESSION_WORK_MAX;
 
 /**
- * The work that all `expression` leaves, regexes and text tests of one filter may do together on one record, which can't be
- * interrupted (`filter/work-budget.ts`). That takes 0.3 s in a plain loop, and 1 s in the slowest functions.
+ * What all `expression` leaves, regexes and text tests of one filter may be *charged* together on one record, which
+ * can't be interrupted (`filter/work-budget.ts`). Work bounds what one leaf may read and hold, so it counts every value
+ * in full. A charge follows the time that is really spent: a unit takes 2 to 8 ns, and the budget 0.1 to 0.5 s.
+ *
+ * An operation is charged at most half of its work, unless it is slow. So fast ones alone never use up the budget
+ * within `FILTER_WORK_MAX`. The slow ones have the constants below, or call `addSurcharge`.
  */
 export const RECORD_WORK_MAX = 2 * EXPRESSION_WORK_MAX;
 
+/** What a term is charged, besides a quarter of its result's size. */
+export const TERM_CHARGE = 14;
+/** For each element or member that a walk through a whole value visits, as a multiple of its work. */
+export const VISIT_CHARGE_FACTOR = 3;
+/** For each key or text that such a walk visits, besides a quarter of its size, and each element that `in` compares. */
+export const COMPARE_CHARGE = 12;
+/** For a text, a boolean or null that is put into a list or an object. Other values are charged `HOLD_WORK`. */
+export const PLAIN_HOLD_CHARGE = 32;
+/** For a product, quotient or remainder with an integer beyond 2^53, and for `double` of more digits than it holds. */
+export const WIDE_NUMBER_CHARGE = 160;
+/** The longest text that `double` reads without that charge. */
+export const SHORT_NUMBER_BYTES_MAX = 16;
+
 /**
- * A filter with more tests that read a whole text, such as `contains`, pays for their bytes from `RECORD_WORK_MAX`. So
- * does a filter with more searches. So many take at most 0.4 s for each MiB of a record.
+ * A filter with more tests that read a whole text, such as `contains`, pays for the bytes that they read from
+ * `RECORD_WORK_MAX`. So does a filter with more searches. So many take at most 0.4 s for each MiB of a record.
  */
 export const FREE_TEXT_TESTS_MAX = 16;
 export const SEARCH_BYTE_WORK = 2;

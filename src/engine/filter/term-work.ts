@@ -1,6 +1,7 @@
 /** Computes the work units that CEL expressions charge to a record's budget (`core/limits/expression-limits.ts`). */
 import { plainOf, unwrapped, type Value } from '../codec/value.js';
 import {
+  COMPARE_CHARGE,
   ENTRY_WORK,
   EXPRESSION_WORK_MAX,
   FILTER_WORK_MAX,
@@ -9,11 +10,16 @@ import {
   PATTERN_CALL_WORK,
   PATTERN_SEARCHES_MAX,
   PRINT_WORK,
+  TERM_CHARGE,
   TERM_WORK,
+  VISIT_CHARGE_FACTOR,
 } from '../../core/limits/expression-limits.js';
-import { isNanos, isNumeric } from './term-values.js';
+import { type Arithmetic, isNanos, isNumeric } from './term-values.js';
 import type { Term } from './term.js';
 import { isContainer, shownAs, textInBytes } from './typed-values.js';
+
+/** Counts `work` toward a condition's limit, and takes `charge` from the filter's budget. Throws if either is used up. */
+export type Spend = (work: number, charge: number) => void;
 
 /** The work that a term costs before it is evaluated. */
 export function callWork(term: Term): number {
@@ -23,6 +29,27 @@ export function callWork(term: Term): number {
   const more = (arg: Term, at: number): number =>
     arg.term === 'constant' ? 0 : (overloads[0]!.takes[at]!.computedWork ?? 0);
   return args.reduce((work, arg, at) => work + more(arg, at), callee.cost.work);
+}
+
+/** The charge that goes with `callWork`. */
+export function callCharge(term: Term): number {
+  const cost = term.term === 'call' ? term.callee.cost : undefined;
+  return (callWork(term) >> 1) + (cost?.surcharge ?? 0);
+}
+
+/** The charge for a term whose result has this `sizeWork`. Most uses of a text read little of it, or read it fast. */
+export function resultCharge(size: number): number {
+  return TERM_CHARGE + (size >> 2);
+}
+
+/** The charge for one value with this `sizeWork`, in a walk through all keys and values of a container. */
+export function visitCharge(size: number, hasEntries: boolean): number {
+  return hasEntries ? VISIT_CHARGE_FACTOR * size : size > 0 ? COMPARE_CHARGE + (size >> 2) : 0;
+}
+
+/** True for the operations that are charged `WIDE_NUMBER_CHARGE` on integers beyond 2^53. */
+export function mayBeWide(op: Arithmetic): boolean {
+  return op !== 'add' && op !== 'subtract';
 }
 
 /** The work of one `matches` on a text of `bytes`, for a pattern that reads at most `subjectBytesMax`. */
@@ -42,14 +69,14 @@ export function sizeWork(result: unknown): number {
  * The work for the size of a value, including all nested keys and values. It stops adding above `FILTER_WORK_MAX`,
  * because a schema can repeat a field name of 100 KB half a million times.
  */
-export function deepWork(whole: Value): number {
+export function deepWork(whole: Value, price: typeof visitCharge = (size) => size): number {
   const value = plainOf(whole);
-  let work = sizeWork(value);
-  if (value instanceof Map) for (const key of value.keys()) work += sizeWork(key);
+  let work = price(sizeWork(value), isContainer(value));
+  if (value instanceof Map) for (const key of value.keys()) work += price(sizeWork(key), false);
   if (!isContainer(value)) return work;
   for (const inner of value.values()) {
     if (work > FILTER_WORK_MAX) break;
-    work += deepWork(inner);
+    work += deepWork(inner, price);
   }
   return work;
 }

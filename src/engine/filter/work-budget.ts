@@ -16,6 +16,7 @@ import { UNCHARGED_STEPS_MAX } from '../../core/limits/regex-limits.js';
 export const QUICK_STEPS_MAX = UNCHARGED_STEPS_MAX / COMPILED_PATTERNS_MAX;
 
 export class WorkBudget {
+  /** What may still be charged. */
   workLeft: number;
   /** How many more steps the regexes may take at worst before their searches are charged. */
   stepsLeft = UNCHARGED_STEPS_MAX;

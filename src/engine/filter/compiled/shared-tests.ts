@@ -38,7 +38,7 @@ export function quickTest(filter: LoweredFilter, leaf: ExpressionLeaf, parts: Pr
   const { inputs } = leaf;
   // `search` has a separate work budget and may decompress values, so it is never quick.
   if (inputs.some(({ from }) => from === 'search')) return () => FAULTED;
-  const test = expressionTest(filter, leaf, parts, then);
+  const test = expressionTest(filter, { ...leaf, workMax: Math.min(leaf.workMax, QUICK_WORK_MAX) }, parts, then);
   const key = inputs.some(({ from }) => from === 'key') ? parts.keyOf(filter) : null;
   // `skipRejected` doesn't tell the program a record's offset and time.
   const needsEntry = inputs.some((input) => input.from === 'record' && ['offset', 'time'].includes(input.field));

@@ -5,10 +5,11 @@
  * Values don't record whether they are unsigned. So a result is signed, unless an operand is 2^63 or more, or the
  * expression shows that an operand is unsigned, as in `math.bitNot(uint(flags))`.
  */
-import { REFERENCE_CALL_WORK } from '../../../core/limits/expression-limits.js';
+import { REFERENCE_CALL_SURCHARGE, REFERENCE_CALL_WORK } from '../../../core/limits/expression-limits.js';
 import { INT_MAX } from '../term-values.js';
 import { type Callee, type CelFunction, type Cost, overload } from './declaration.js';
 import { INTEGER } from './parameters.js';
+import { addSurcharge } from './surcharge.js';
 
 const COST: Cost = { work: REFERENCE_CALL_WORK, score: 60, growth: 1 };
 
@@ -48,5 +49,7 @@ function declare(
 
 /** Cuts a result to 64 bits. */
 function fit(result: bigint, ...operands: bigint[]): bigint {
+  // The fast bodies don't take such integers.
+  if (operands.some((one) => one < 0n || one >= 2n ** 31n)) addSurcharge(REFERENCE_CALL_SURCHARGE);
   return operands.some((one) => one > INT_MAX) ? BigInt.asUintN(64, result) : BigInt.asIntN(64, result);
 }

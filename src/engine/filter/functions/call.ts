@@ -2,8 +2,10 @@
 import { plainOf, Typed } from '../../codec/value.js';
 import { nanosOf } from '../term-times.js';
 import { isNanos } from '../term-values.js';
+import type { Spend } from '../term-work.js';
 import { isContainer, meantOf, type TermValue } from '../typed-values.js';
 import type { Callee, Overload, Parameter, Result, Signature } from './declaration.js';
+import { takeSurcharge } from './surcharge.js';
 
 /** One call site of a function in a filter. */
 export interface Call {
@@ -48,26 +50,30 @@ export function parametersAt(overloads: readonly Signature[], at: number): Param
  * Runs the first overload that accepts `values`; returns undefined if none does. The values must be `unwrapped`.
  * `spend` charges the work that depends on the values to the record's work budget, and throws if that is used up.
  */
-export function applyCall(call: Call, values: readonly TermValue[], spend: (work: number) => void): Result | undefined {
+export function applyCall(call: Call, values: readonly TermValue[], spend: Spend): Result | undefined {
   values.forEach((value, at) => spendOnEntries(call, value, at, spend));
   const given = [...values, ...call.words];
   for (const { takes, body, work } of call.overloads) {
     const taken = takes.map(({ read }, at) => read(given[at]!));
     if (taken.includes(undefined)) continue;
     if (taken.some((reading, at) => given[at] instanceof Typed && isBeyondRange(reading))) return undefined;
-    if (work !== undefined) spend(work(...taken));
-    return body(...taken);
+    takeSurcharge();
+    const declared = work?.(...taken) ?? 0;
+    spend(declared, Math.floor(declared / 2) + takeSurcharge());
+    const result = body(...taken);
+    spend(0, takeSurcharge());
+    return result;
   }
   return undefined;
 }
 
 /** Charges for the entries of a list or map argument, whichever overload runs: the engine has already copied them. */
-function spendOnEntries({ overloads }: Call, value: TermValue, at: number, spend: (work: number) => void): void {
+function spendOnEntries({ overloads }: Call, value: TermValue, at: number, spend: Spend): void {
   const plain = plainOf(value);
   // A decimal or a time may be stored as a list or an object, but a short one.
   if (!isContainer(plain) || meantOf(value) !== undefined) return;
   const reader = parametersAt(overloads, at).find(({ entriesWork }) => entriesWork !== undefined);
-  if (reader !== undefined) spend(reader.entriesWork!(plain));
+  if (reader !== undefined) spend(reader.entriesWork!(plain), reader.entriesCharge!(plain));
 }
 
 /** True for a time or duration outside CEL's range. Schema types such as Avro's timestamps can hold such values. */

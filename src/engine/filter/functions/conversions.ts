@@ -1,5 +1,11 @@
 /** The CEL functions that convert a value to a number, a string, a boolean or bytes. */
-import { REFERENCE_CALL_WORK, PRINT_WORK } from '../../../core/limits/expression-limits.js';
+import {
+  REFERENCE_CALL_SURCHARGE,
+  REFERENCE_CALL_WORK,
+  PRINT_WORK,
+  SHORT_NUMBER_BYTES_MAX,
+  WIDE_NUMBER_CHARGE,
+} from '../../../core/limits/expression-limits.js';
 import { scaledOf, unitsAt } from '../term-decimals.js';
 import { secondsOf } from '../term-times.js';
 import { atomText, doubleOf, INT_MAX, INT_MIN, parseDouble, parseInteger, within } from '../term-values.js';
@@ -20,6 +26,7 @@ import {
   TIME,
   macroParameter,
 } from './parameters.js';
+import { addSurcharge } from './surcharge.js';
 import { FIELD_TYPES } from './value-types.js';
 
 /** The operator in `-a`. No filter calls it by name. */
@@ -38,7 +45,7 @@ export const NEGATE: Callee = {
 export const STRING_OF_ATOM: Callee = {
   name: 'string of an atom',
   isConversion: true,
-  cost: { work: PRINT_WORK, score: 60, growth: 1, printedBytes: 32 },
+  cost: { work: PRINT_WORK, surcharge: PRINT_WORK / 4, score: 60, growth: 1, printedBytes: 32 },
   overloads: [
     ...[TEXT, BOOLEAN, INTEGER, DOUBLE, DECIMAL, TIME, DURATION].map((one) => overload([one], 'a string', atomText)),
     overload([BYTES], 'a string', textInBytes),
@@ -46,6 +53,18 @@ export const STRING_OF_ATOM: Callee = {
 };
 
 const BOOLEAN_TEXT = textFor(parseBoolean, 'It takes true, True, TRUE, t, T and 1, and false in the same ways');
+
+/** A number in it is charged half of `PRINT_WORK`. */
+const PRINTED_CONTAINER = container(
+  (value) => shownWork(value, true),
+  (value) => (shownWork(value, true) + shownWork(value, false)) / 2,
+);
+
+function parseChargedDouble(text: string): number | undefined {
+  const double = parseDouble(text);
+  if (double !== undefined && text.length > SHORT_NUMBER_BYTES_MAX) addSurcharge(WIDE_NUMBER_CHARGE);
+  return double;
+}
 
 export const CONVERSIONS: readonly CelFunction[] = [
   {
@@ -92,7 +111,7 @@ export const CONVERSIONS: readonly CelFunction[] = [
       overload([INTEGER], 'a double', doubleOf),
       overload([DOUBLE], 'a double', doubleOf),
       overload([DECIMAL], 'a double', doubleOf),
-      overload([TEXT], 'a double', parseDouble),
+      overload([TEXT], 'a double', parseChargedDouble),
     ],
   },
   {
@@ -102,10 +121,7 @@ export const CONVERSIONS: readonly CelFunction[] = [
     example: { call: 'string(code)', payload: '{"code":404}', gives: '"404"' },
     isConversion: true,
     cost: STRING_OF_ATOM.cost,
-    overloads: [
-      ...STRING_OF_ATOM.overloads,
-      overload([container((value) => shownWork(value, true))], 'a string', readableJson),
-    ],
+    overloads: [...STRING_OF_ATOM.overloads, overload([PRINTED_CONTAINER], 'a string', readableJson)],
   },
   {
     name: 'bool',
@@ -113,7 +129,7 @@ export const CONVERSIONS: readonly CelFunction[] = [
     description: 'true or false, from a string such as "true" or "0"',
     example: { call: 'bool(paid)', payload: '{"paid":"True"}', gives: 'true' },
     isConversion: true,
-    cost: { work: REFERENCE_CALL_WORK, score: 250, growth: 1 },
+    cost: { work: REFERENCE_CALL_WORK, surcharge: REFERENCE_CALL_SURCHARGE, score: 250, growth: 1 },
     overloads: [
       overload([BOOLEAN], 'a condition', (value) => value),
       overload([BOOLEAN_TEXT], 'a condition', parseBoolean),

@@ -83,6 +83,8 @@ export interface Cost {
    * (`core/limits/expression-limits.ts`). A unit is at most 8 ns, so a body that takes 2 µs on short values has 256.
    */
   readonly work: number;
+  /** What each call is charged to the filter's budget, besides half of its work. */
+  readonly surcharge?: number;
   /** What a call adds to a filter's `cost.score`. Comparing two integers adds 25, and validating a payload 1,000. */
   readonly score: number;
   /** True if it takes far longer than a comparison on a long value. `validate` then advises to put it last. */
@@ -131,6 +133,8 @@ export interface Parameter<Taken = unknown> {
   readonly makesBytes?: boolean;
   /** Set if the function reads the entries of a list or an object. Returns the work units for reading them. */
   readonly entriesWork?: (container: Container) => number;
+  /** The charge that goes with `entriesWork`. */
+  readonly entriesCharge?: (container: Container) => number;
   /** True if it takes a list or an object, but only counts its entries. */
   readonly onlyCounts?: boolean;
 }
@@ -145,6 +149,7 @@ type ValuesOf<Takes extends readonly Parameter[]> = {
  *
  * The sizes of the arguments and of the result are always charged to the record's work budget. If a body may do more
  * work than that, or return a far larger result, `work` must return the amount, which is charged before the body runs.
+ * The filter's budget pays only half of it, so a slow body also calls `addSurcharge`.
  */
 export function overload<const Takes extends readonly Parameter[]>(
   takes: Takes,

@@ -3,6 +3,7 @@ import { decodeJson } from '../../codec/json/decode.js';
 import {
   EMBEDDED_JSON_DEPTH_MAX,
   JSON_BYTE_WORK,
+  REFERENCE_CALL_SURCHARGE,
   REFERENCE_CALL_WORK,
 } from '../../../core/limits/expression-limits.js';
 import { binaryIdEnd } from '../../../core/record/key-window.js';
@@ -59,7 +60,7 @@ export const ENCODINGS: readonly CelFunction[] = [
     form: 'function',
     description: 'bytes as base64',
     example: { call: 'base64.encode(bytes(user))', payload: '{"user":"u-1"}', gives: '"dS0x"' },
-    cost: { work: REFERENCE_CALL_WORK, score: 250, growth: 2, printedBytes: 4 },
+    cost: { work: REFERENCE_CALL_WORK, surcharge: REFERENCE_CALL_SURCHARGE, score: 250, growth: 2, printedBytes: 4 },
     overloads: [overload([AS_BYTES], 'a string', (bytes) => Buffer.from(bytes).toString('base64'))],
   },
   {
@@ -67,7 +68,7 @@ export const ENCODINGS: readonly CelFunction[] = [
     form: 'function',
     description: 'the bytes in base64, with or without padding',
     example: { call: 'string(base64.decode(data))', payload: '{"data":"dS0x"}', gives: '"u-1"' },
-    cost: { work: REFERENCE_CALL_WORK, score: 250, growth: 1 },
+    cost: { work: REFERENCE_CALL_WORK, surcharge: REFERENCE_CALL_SURCHARGE, score: 250, growth: 1 },
     overloads: [overload([BASE64_TEXT], 'bytes', fromBase64)],
   },
   {

@@ -6,6 +6,7 @@ import { atomText, isNumeric } from '../term-values.js';
 import { shownWork } from '../term-work.js';
 import { shownAs } from '../typed-values.js';
 import { BYTES, TEXT, textFor } from './parameters.js';
+import { addSurcharge } from './surcharge.js';
 
 const CLAUSE = /%(?:%|(?:\.(\d+))?(.?))/gs;
 const PRECISION_DEFAULT = 6;
@@ -16,6 +17,11 @@ const PRECISION_MAX = 100;
 const VALUE_WORK = 2048;
 /** Work units per byte of the template. The worst case, nothing but `%%`, takes 60 ns a byte. */
 const TEMPLATE_BYTE_WORK = 8;
+
+/** What the filter's budget pays on top: for a clause, a digit of an exact double, and a U+FFFD in bytes. */
+const CLAUSE_SURCHARGE = 24;
+const DIGIT_SURCHARGE = 4;
+const REPAIR_SURCHARGE = 128;
 
 /** The template parameter. A literal is validated by formatting zeros, since every valid clause accepts an integer. */
 export const TEMPLATE = textFor(
@@ -37,6 +43,7 @@ export function formatted(template: string, values: readonly Value[]): string | 
   for (const { 0: clause, 1: precision = PRECISION_DEFAULT, 2: letter, index } of template.matchAll(CLAUSE)) {
     const piece = letter === undefined ? '%' : clauseText(letter, Number(precision), values[used++]);
     if (piece === undefined) return undefined;
+    addSurcharge(CLAUSE_SURCHARGE);
     text += template.slice(from, index) + piece;
     from = index + clause.length;
   }
@@ -98,9 +105,9 @@ function valueText(whole: Value): string {
 
 /** Decodes UTF-8. Each run of invalid bytes becomes one U+FFFD, but validly encoded U+FFFD are all kept. */
 function repairedText(bytes: Uint8Array): string {
-  return Buffer.from(bytes)
-    .toString('latin1')
-    .split('\xef\xbf\xbd')
+  const parts = Buffer.from(bytes).toString('latin1').split('\xef\xbf\xbd');
+  addSurcharge(REPAIR_SURCHARGE * parts.length);
+  return parts
     .map((part) =>
       Buffer.from(part, 'latin1')
         .toString()
@@ -133,6 +140,7 @@ function exactly(double: number): Scaled {
   let whole = double;
   let scale = 0;
   for (; !Number.isInteger(whole); scale += 16) whole *= 2 ** 16;
+  addSurcharge(DIGIT_SURCHARGE * scale);
   return { units: BigInt(whole) * 5n ** BigInt(scale), scale };
 }
 

@@ -5,6 +5,7 @@
 import { type CelFunction, type Cost, overload, type Parameter } from './declaration.js';
 import { type IpNetwork, type IpNotation, parseIpNetwork } from './ip-network.js';
 import { TEXT, textFor } from './parameters.js';
+import { addSurcharge } from './surcharge.js';
 
 /** The functions that give an address or a range. */
 export const IP_NOTATIONS: ReadonlyMap<string, IpNotation> = new Map([
@@ -19,8 +20,9 @@ const RANGE = networkIn('range', `It takes ${ADDRESS_RULE}, then a slash and a p
 
 /** The cost of the functions that have an optimized implementation in `fast-bodies.ts`. */
 const FAST_COST: Cost = { work: 64, score: 60, growth: 1 };
+const SURCHARGE = 768;
 /** `growth` is 2 because the canonical text can be longer: `1::2:3:4:5:6:7` becomes `1:0:2:3:4:5:6:7`. */
-const COST: Cost = { work: 768, score: 250, growth: 2 };
+const COST: Cost = { work: 768, surcharge: SURCHARGE, score: 250, growth: 2 };
 
 const UNSPECIFIED = ranges('0.0.0.0/32', '::/128');
 const LOOPBACK = ranges('127.0.0.0/8', '::1/128');
@@ -65,8 +67,14 @@ export const IP_FUNCTIONS: readonly CelFunction[] = [
     description: 'an IP address, which equals its other spellings',
     example: { call: 'ip(client)', payload: '{"client":"2001:DB8:0::1"}', gives: 'ip("2001:db8::1")' },
     isConversion: true,
-    cost: COST,
-    overloads: [overload([ADDRESS], 'a string', (address) => address.format('address'))],
+    cost: { ...COST, surcharge: 0 },
+    overloads: [
+      overload([ADDRESS], 'a string', (address) => {
+        // IPv4 has a fast body.
+        if (address.family !== 4) addSurcharge(SURCHARGE);
+        return address.format('address');
+      }),
+    ],
   },
   {
     name: 'isIP',

@@ -10,7 +10,7 @@ import { COPY_WORK_FACTOR } from '../../../core/limits/expression-limits.js';
 import { isScaled, type Scaled } from '../term-decimals.js';
 import type { Nanos } from '../term-times.js';
 import { isNanos } from '../term-values.js';
-import { deepWork } from '../term-work.js';
+import { deepWork, visitCharge } from '../term-work.js';
 import { byName, isContainer, meantOf, type TermValue, textInBytes } from '../typed-values.js';
 import type { Container, Parameter } from './declaration.js';
 import { ALL_TYPES, type Types } from './value-types.js';
@@ -81,6 +81,10 @@ export function copyWork(value: Container): number {
   return COPY_WORK_FACTOR * deepWork(value);
 }
 
+function copyCharge(value: Container): number {
+  return COPY_WORK_FACTOR * deepWork(value, visitCharge);
+}
+
 /**
  * `LIST` and `OBJECT` reject a logical type that is merely stored as a list or an object, such as a decimal. Their
  * entries may have logical types too, so read each entry through a parameter, as in `TEXT.read(entry)`.
@@ -88,15 +92,20 @@ export function copyWork(value: Container): number {
 export const LIST: Parameter<Value[]> = {
   ...parameter('list', CONTAINER_TYPES, byMeaning, (value): value is Value[] => Array.isArray(value)),
   entriesWork: copyWork,
+  entriesCharge: copyCharge,
 };
 export const OBJECT: Parameter<Map<string, Value>> = {
   ...parameter('object', CONTAINER_TYPES, byMeaning, (value): value is Map<string, Value> => value instanceof Map),
   entriesWork: copyWork,
+  entriesCharge: copyCharge,
 };
 
 /** A list or an object. `entriesWork` returns the work units that the function spends on its entries. */
-export function container(entriesWork: (container: Container) => number): Parameter<Container> {
-  return { ...parameter('list | object', CONTAINER_TYPES, plainOf, isContainer), entriesWork };
+export function container(
+  entriesWork: (container: Container) => number,
+  entriesCharge: typeof entriesWork = entriesWork,
+): Parameter<Container> {
+  return { ...parameter('list | object', CONTAINER_TYPES, plainOf, isContainer), entriesWork, entriesCharge };
 }
 
 /** A list or an object. The body gets only the number of its entries. */

@@ -5,17 +5,19 @@
  * Searches run on UTF-8 with `LiteralSearch`. Both the string and the substring may come from the record, and
  * JavaScript's own searches don't take linear time in the worst case.
  */
-import { REFERENCE_CALL_WORK, PIECE_WORK } from '../../../core/limits/expression-limits.js';
+import { isAscii } from 'node:buffer';
+import { REFERENCE_CALL_WORK, PIECE_WORK, TEXT_CALL_SURCHARGE } from '../../../core/limits/expression-limits.js';
 import { unwrapped, type Value } from '../../codec/value.js';
 import { LiteralSearch, SAME_BYTES } from '../text/text-search.js';
 import { type CelFunction, type Cost, overload } from './declaration.js';
 import { formatted, formatWork, TEMPLATE } from './format.js';
 import { INTEGER, LIST, TEXT } from './parameters.js';
+import { addSurcharge } from './surcharge.js';
 
 /** The cost of a function that takes linear time, and whose result is no longer than its input. */
-const LINEAR: Cost = { work: 2 * REFERENCE_CALL_WORK, score: 500, growth: 1 };
+const LINEAR: Cost = { work: 2 * REFERENCE_CALL_WORK, surcharge: TEXT_CALL_SURCHARGE, score: 500, growth: 1 };
 /** The cost of a function whose overloads compute their extra work from the arguments. */
-const MEASURED: Cost = { work: 2 * REFERENCE_CALL_WORK, score: 1000 };
+const MEASURED: Cost = { work: 2 * REFERENCE_CALL_WORK, surcharge: TEXT_CALL_SURCHARGE, score: 1000 };
 
 /** Work units per character in `reverse` and `strings.quote`, which take up to 60 ns a character. */
 const LETTER_WORK = 8;
@@ -166,6 +168,7 @@ function quote(text: string): string {
 }
 
 function letterWork(text: string): number {
+  addSurcharge(LETTER_WORK * text.length);
   return LETTER_WORK * text.length;
 }
 
@@ -180,7 +183,7 @@ function indexOf(text: string, part: string, from: bigint = 0n): bigint | undefi
   const [bytes, sought] = [Buffer.from(text), Buffer.from(part)];
   if (from < 0n) return undefined;
   const start = positionOf(bytes, from) ?? bytes.length;
-  const end = new LiteralSearch(sought, SAME_BYTES).endOfFirst(bytes, start, bytes.length);
+  const end = findEnd(createSearch(sought), bytes, start);
   return end < 0 ? -1n : indexAt(bytes, end - sought.length);
 }
 
@@ -190,7 +193,7 @@ function lastIndexOf(text: string, part: string, upTo?: bigint): bigint | undefi
   const latest = upTo === undefined ? bytes.length : positionOf(bytes, upTo);
   if (latest === undefined) return undefined;
   const reversed = Buffer.from(bytes.subarray(0, latest + sought.length)).reverse();
-  const end = new LiteralSearch(sought.reverse(), SAME_BYTES).endOfFirst(reversed, 0, reversed.length);
+  const end = findEnd(createSearch(sought.reverse()), reversed, 0);
   return end < 0 ? -1n : indexAt(bytes, reversed.length - end);
 }
 
@@ -226,6 +229,7 @@ function splitAtOccurrences(text: string, part: string, count: bigint): string[]
   const pieces: string[] = [];
   let from = 0;
   forEachOccurrence(bytes, Buffer.from(part), count, (start, end) => {
+    addSurcharge(PIECE_WORK);
     pieces.push(bytes.toString('utf8', from, start));
     from = end;
   });
@@ -246,24 +250,39 @@ function forEachOccurrence(
   count: bigint,
   visit: (start: number, end: number) => void,
 ): void {
-  const search = new LiteralSearch(part, SAME_BYTES);
+  const search = createSearch(part);
   for (let at = 0, left = Number(count); left !== 0 && at <= bytes.length; left--) {
-    const end = search.endOfFirst(bytes, at, bytes.length);
+    const end = findEnd(search, bytes, at);
     if (end < 0) return;
     visit(end - part.length, end);
     at = part.length > 0 ? end : pastCharacter(bytes, end);
   }
 }
 
+function createSearch(part: Uint8Array): LiteralSearch {
+  addSurcharge(2 * part.length);
+  return new LiteralSearch(part, SAME_BYTES);
+}
+
+function findEnd(search: LiteralSearch, bytes: Uint8Array, start: number): number {
+  const end = search.endOfFirst(bytes, start, bytes.length);
+  addSurcharge((3 * search.work) >> 1);
+  return end;
+}
+
 /** Converts a character index to a byte position. The index after the last character gives `bytes.length`. */
 function positionOf(bytes: Uint8Array, index: bigint): number | undefined {
-  if (index < 0n) return undefined;
+  if (index < 0n || index > bytes.length) return undefined;
+  if (isAscii(bytes)) return Number(index);
   let at = 0;
-  for (let left = Number(index); left > 0 && at <= bytes.length; left--) at = pastCharacter(bytes, at);
+  for (let left = Number(index) | 0; left > 0 && at <= bytes.length; left--) at = pastCharacter(bytes, at);
+  addSurcharge(at);
   return at <= bytes.length ? at : undefined;
 }
 
 function indexAt(bytes: Uint8Array, position: number): bigint {
+  if (isAscii(bytes)) return BigInt(position);
+  addSurcharge(position);
   let index = 0;
   for (let at = 0; at < position; at = pastCharacter(bytes, at)) index += 1;
   return BigInt(index);

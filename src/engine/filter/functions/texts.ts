@@ -1,7 +1,8 @@
 /** The CEL functions that test a string, such as `contains` and `matches`, and `lowerAscii`. */
-import { literalMatcher, TEXT_YES } from '../text/text.js';
+import { LiteralSearch, SAME_BYTES } from '../text/text-search.js';
 import { type CelFunction, overload } from './declaration.js';
 import { TEXT, macroParameter } from './parameters.js';
+import { addSurcharge } from './surcharge.js';
 
 export const TEXT_FUNCTIONS: readonly CelFunction[] = [
   {
@@ -55,6 +56,13 @@ export const TEXT_FUNCTIONS: readonly CelFunction[] = [
 
 /** Both texts may come from the record, and `includes` is not linear in the worst case. */
 function contains(text: string, part: string): boolean {
-  const bytes = Buffer.from(text);
-  return literalMatcher('contains', part).match(bytes, 0, bytes.length) === TEXT_YES;
+  const [bytes, sought] = [Buffer.from(text), Buffer.from(part)];
+  const end = new LiteralSearch(sought, SAME_BYTES).endOfFirst(bytes, 0, bytes.length);
+  addSurcharge(containsCharge(bytes.length, sought.length, end));
+  return end >= 0;
+}
+
+/** The charge for the bytes that `contains` reads. `end` is where the first occurrence ends, or −1. */
+export function containsCharge(textBytes: number, partBytes: number, end: number): number {
+  return partBytes > textBytes ? 0 : partBytes + (((end < 0 ? textBytes : end) * 5) >> 2);
 }

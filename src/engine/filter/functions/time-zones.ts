@@ -1,7 +1,9 @@
 /** Computes a time zone's offset from UTC. Names are looked up in the time zone database that Node was built with. */
+import { addSurcharge } from './surcharge.js';
 
 /** Work units (8 ns each) for getting the UTC offset of a cached zone, which takes 3 to 8 µs. */
-export const ZONE_OFFSET_WORK = 768;
+export const ZONE_OFFSET_WORK = 384;
+const NAMED_ZONE_SURCHARGE = 640;
 /** Looking up a new name takes 100 µs, also if there is no such zone. */
 export const ZONE_LOOKUP_WORK = 2 ** 14;
 
@@ -19,6 +21,7 @@ const formats = new Map<string, Intl.DateTimeFormat>();
 export function offsetSecondsIn(zone: string, timeMs: number): number | undefined {
   if (zone === 'UTC' || zone === '') return 0;
   if (!NAME.test(zone)) return secondsIn(zone);
+  addSurcharge(NAMED_ZONE_SURCHARGE);
   // It prints "2026, GMT+01:00", and in some versions only "2026, GMT" for no offset.
   const offset = formatOf(zone)?.format(timeMs).split('GMT')[1];
   return offset === undefined ? undefined : secondsIn(offset || '00:00');

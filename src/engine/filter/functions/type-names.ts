@@ -1,6 +1,6 @@
 /** CEL's `type()`. A type is represented by its name, so the parser reads `int` in `type(a) == int` as "int". */
 import { plainOf } from '../../codec/value.js';
-import { REFERENCE_CALL_WORK } from '../../../core/limits/expression-limits.js';
+import { REFERENCE_CALL_SURCHARGE, REFERENCE_CALL_WORK } from '../../../core/limits/expression-limits.js';
 import { isScaled } from '../term-decimals.js';
 import { INT_MAX, isNanos } from '../term-values.js';
 import { meantOf, type TermValue } from '../typed-values.js';
@@ -14,7 +14,13 @@ export const TYPE_NAMES: readonly string[] = [
   ...Object.values(TEMPORAL_NAMES),
 ];
 
-const COST: Cost = { work: REFERENCE_CALL_WORK, score: 250, growth: 1, printedBytes: TEMPORAL_NAMES.time.length };
+const COST: Cost = {
+  work: REFERENCE_CALL_WORK,
+  surcharge: REFERENCE_CALL_SURCHARGE,
+  score: 250,
+  growth: 1,
+  printedBytes: TEMPORAL_NAMES.time.length,
+};
 
 export const TYPE: CelFunction = {
   name: 'type',

@@ -13,6 +13,7 @@ import { shownWork } from '../term-work.js';
 import type { SearchInput } from '../term.js';
 import { SoughtText } from '../text/sought-text.js';
 import { isContainer, meantOf, shownAs, shownText, textInBytes } from '../typed-values.js';
+import type { WorkBudget } from '../work-budget.js';
 import type { Datum } from './decode-by-schema.js';
 
 /** What a search needs of `RecordValues`. */
@@ -25,6 +26,7 @@ interface Searched {
   readonly isKeyFault: boolean;
   readonly unpack: RecordDecoders['unpack'];
   readonly maxPayloadBytes: number;
+  readonly budget: WorkBudget;
 }
 
 /** In valid JSON: a string, with the colon that follows a member's name, or a number. */
@@ -47,6 +49,11 @@ export function searchRecord(
   let workLeft = input.workMax;
   const spend = (work: number): void => {
     if ((workLeft -= work) < 0) throw new Fault(TOO_LARGE);
+  };
+  // A search that is charged has paid for the whole payload.
+  const refund = (unreadBytes: number): true => {
+    reading.budget.workLeft += (input.byteWork ?? 0) * unreadBytes;
+    return true;
   };
   const isInHeader = (header: HeaderValue): boolean => {
     const { value } = header;
@@ -80,9 +87,11 @@ export function searchRecord(
     // The key's bytes were already charged to the work budget, before the key was decoded.
     if (stored !== key) spend((decoded.ok ? bytes! : stored).length);
     if (!decoded.ok) return has(stored);
-    return [...Buffer.from(bytes!).toString().matchAll(JSON_TOKEN)].some(
+    const found = [...Buffer.from(bytes!).toString().matchAll(JSON_TOKEN)].find(
       ([token, text, colon]) => colon === undefined && has(text === undefined ? token : (JSON.parse(text) as string)),
     );
+    if (found === undefined) return false;
+    return stored === key || refund(Buffer.byteLength(found.input.slice(found.index + found[0].length)));
   };
 
   const { datum } = reading;
@@ -90,7 +99,8 @@ export function searchRecord(
   if (faultReason === SCHEMA_PENDING || faultReason === TOO_LARGE) throw new Fault(faultReason);
   if (faultReason === MALFORMED && datum!.lacksSchemas !== true && !isUnknownBinary(payload!, 0, payload!.length))
     faultReason = undefined;
-  if (reading.headerValues.some(isInHeader) || (datum && isInDatum(datum, payload!, reading.mayBeJson))) return true;
+  if (reading.headerValues.some(isInHeader)) return refund(payload?.length ?? 0);
+  if (datum && isInDatum(datum, payload!, reading.mayBeJson)) return true;
   if (key) {
     spend(key.length);
     const isNamed = reading.keyNamesSchema;

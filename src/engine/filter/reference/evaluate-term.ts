@@ -4,7 +4,13 @@
  */
 import { hasTypedKey } from '../../codec/map-keys.js';
 import { childOf, isZero, plainOf, Typed, UNSET, unwrapped, type Value } from '../../codec/value.js';
-import { HOLD_WORK, TERM_WORK } from '../../../core/limits/expression-limits.js';
+import {
+  COMPARE_CHARGE,
+  HOLD_WORK,
+  PLAIN_HOLD_CHARGE,
+  TERM_WORK,
+  WIDE_NUMBER_CHARGE,
+} from '../../../core/limits/expression-limits.js';
 import { KEY_MEANING, SPANS, TIME_KINDS } from '../../../core/record/meaning.js';
 import { MATCH, NO_MATCH, UNKNOWN } from '../../../core/record/truth.js';
 import { Fault, type Reason, TOO_LARGE } from '../../../core/record/verdict.js';
@@ -15,7 +21,17 @@ import { WorkBudget } from '../work-budget.js';
 import { subjectBytesMaxOf } from '../text/pattern-bound.js';
 import type { CompiledRegex, RegexEngine } from '../text/regex.js';
 import { type Arithmetic, calculate, INT_MIN, isNumber, orderAtoms, relationHolds } from '../term-values.js';
-import { callWork, deepWork, patternWork, sizeWork } from '../term-work.js';
+import {
+  callCharge,
+  callWork,
+  deepWork,
+  mayBeWide,
+  patternWork,
+  resultCharge,
+  sizeWork,
+  type Spend,
+  visitCharge,
+} from '../term-work.js';
 import { type ExpressionLeaf, forEachTerm, operandsOf, type Term, type TermOf } from '../term.js';
 import {
   byName,
@@ -58,8 +74,6 @@ export function expressionJudge(leaf: ExpressionLeaf, engine: RegexEngine): Expr
     } catch (thrown) {
       if (thrown instanceof Fault) return thrown.reason;
       throw thrown;
-    } finally {
-      budget.workLeft -= evaluation.work;
     }
   };
 }
@@ -96,7 +110,6 @@ class Evaluation {
   readonly #computedPatterns: ComputedPatterns;
   readonly #variables: Value[] = [];
   readonly #budget: WorkBudget;
-  readonly #workMax: number;
   #workLeft: number;
 
   constructor(
@@ -109,14 +122,10 @@ class Evaluation {
   ) {
     this.#isSet = isSet;
     this.#budget = budget;
-    this.#workLeft = this.#workMax = Math.min(workMax, budget.workLeft);
+    this.#workLeft = workMax;
     this.#inputs = inputs;
     this.#patterns = patterns;
-    this.#computedPatterns = new ComputedPatterns(engine, (work) => this.#spend(work), budget);
-  }
-
-  get work(): number {
-    return this.#workMax - this.#workLeft;
+    this.#computedPatterns = new ComputedPatterns(engine, this.#spend, budget);
   }
 
   condition(term: Term): boolean | Failure {
@@ -131,15 +140,42 @@ class Evaluation {
 
   /** The result may still be in a wrapper, such as a Protobuf `StringValue`; `unwrapped` removes that. */
   #evaluate(term: Term): Result {
-    this.#spend(callWork(term));
+    this.#spend(callWork(term), callCharge(term));
     const result = this.#resultOf(term);
-    this.#spend(TERM_WORK + sizeWork(unwrapped(result)));
+    this.#spendOnResult(unwrapped(result));
     return result;
   }
 
-  #spend(work: number): void {
+  readonly #spend: Spend = (work, charge) => {
     this.#workLeft -= work;
-    if (this.#workLeft < 0) throw new Fault(TOO_LARGE);
+    this.#budget.workLeft -= charge;
+    if (this.#workLeft < 0 || this.#budget.workLeft < 0) throw new Fault(TOO_LARGE);
+  };
+
+  #spendOnResult(result: unknown): void {
+    const size = sizeWork(result);
+    this.#spend(TERM_WORK + size, resultCharge(size));
+  }
+
+  #spendOnText(text: unknown): void {
+    const size = sizeWork(text);
+    this.#spend(size, visitCharge(size, false));
+  }
+
+  #spendOnKey(key: TermValue): void {
+    if (typeof plainOf(key) === 'string') this.#spend(0, sizeWork(key) >> 1);
+  }
+
+  #spendOnWalk(value: Value): void {
+    this.#spend(deepWork(value), deepWork(value, visitCharge));
+  }
+
+  /** Spends for putting a value into a list or a map. `isBounded` if its size needn't be paid. */
+  #spendOnHold(value: Value, isBounded: boolean = false): void {
+    if (!isBounded) this.#spendOnWalk(value);
+    const plain = plainOf(value);
+    const isPlain = plain === null || typeof plain === 'string' || typeof plain === 'boolean';
+    this.#spend(HOLD_WORK, isPlain ? PLAIN_HOLD_CHARGE : HOLD_WORK);
   }
 
   #resultOf(term: Term): Result {
@@ -188,6 +224,7 @@ class Evaluation {
     const [a, b] = [plainOf(first), plainOf(second)];
     switch (term.term) {
       case 'member': {
+        this.#spendOnKey(second);
         const holder = holderOf(values[0]!, second);
         const plain = plainOf(holder);
         const name = byName(second);
@@ -198,21 +235,22 @@ class Evaluation {
         return Array.isArray(plain) && isNumber(b) ? orAbsent(plain[Number(b)]) : ABSENT;
       }
       case 'has': {
-        this.#spend(sizeWork(term.key));
+        this.#spendOnText(term.key);
         const holder = holderOf(values[0]!, term.key);
         const plain = plainOf(holder);
         const member = plain instanceof Map ? plain.get(term.key) : undefined;
         const isImplicit = holder instanceof Typed && holder.meaning.fields?.implicit.has(term.key) === true;
         if (member === undefined || !isImplicit) return member !== undefined;
-        this.#spend(TERM_WORK + sizeWork(member));
+        this.#spendOnResult(member);
         return !isZero(member);
       }
       case 'bytes':
         if (typeof a === 'string') return Buffer.from(a);
         return Array.isArray(a) && a.map(plainOf).every(isByte) ? Uint8Array.from(a.map(plainOf), Number) : first;
       case 'call':
-        return applyCall(term, values.map(unwrapped), (work) => this.#spend(work));
+        return applyCall(term, values.map(unwrapped), this.#spend);
       case 'arithmetic':
+        if (mayBeWide(term.op) && areWide(term.op, a, b)) this.#spend(0, WIDE_NUMBER_CHARGE);
         return calculated(term.op, first, second);
       case 'join':
         return this.#join(first, second);
@@ -245,7 +283,7 @@ class Evaluation {
   /** Evaluates an entry of a list or map that the expression builds, and charges the work budget for storing it. */
   #entry(term: Term): Value | Failure {
     const value = unwrapped(this.#evaluate(term)) as Value | Failure;
-    if (!isFailure(value)) this.#spend(HOLD_WORK + deepWork(value));
+    if (!isFailure(value)) this.#spendOnHold(value);
     return value;
   }
 
@@ -279,7 +317,7 @@ class Evaluation {
     const [left, right] = [LIST.read(first), LIST.read(second)];
     if (left === undefined || right === undefined) return calculated('add', first, second);
     const list = [...left, ...right].map(unwrapped);
-    for (const element of list) this.#spend(HOLD_WORK + deepWork(element));
+    for (const element of list) this.#spendOnHold(element);
     return list;
   }
 
@@ -293,8 +331,9 @@ class Evaluation {
       if (isFailure(result)) return result;
       if (collector === 'map') list.push(result);
       else if (result === true) {
-        this.#spend(HOLD_WORK);
-        list.push(unwrapped(this.#evaluate({ term: 'variable', level })) as Value);
+        const kept = unwrapped(this.#evaluate({ term: 'variable', level })) as Value;
+        this.#spendOnHold(kept, true);
+        list.push(kept);
       }
     }
     return list;
@@ -329,6 +368,7 @@ class Evaluation {
   #isIn(item: TermValue, container: TypedReading, needsKey: boolean): boolean | Failure {
     const key = byName(item);
     if (container instanceof Map) {
+      this.#spendOnKey(item);
       if (needsKey && !isAtom(key)) return failureOf([key]);
       return memberOf(container, item) !== undefined;
     }
@@ -336,7 +376,9 @@ class Evaluation {
     return container.some((whole) => {
       const element = unwrapped(whole);
       const isRead = typeof item === 'string' || item instanceof Typed || whole instanceof Typed;
-      if (isRead && typeof plainOf(element) === 'string') this.#spend(sizeWork(element));
+      if (isRead && typeof plainOf(element) === 'string') this.#spendOnText(element);
+      if ((typeof plainOf(element) === 'string') === (typeof plainOf(item) === 'string'))
+        this.#spend(0, COMPARE_CHARGE);
       return this.#equals(item, element);
     });
   }
@@ -344,14 +386,14 @@ class Evaluation {
   #equals(first: TermValue, second: TermValue): boolean {
     const [a, b] = [plainOf(first), plainOf(second)];
     if (isContainer(a) && isContainer(b) && Array.isArray(a) === Array.isArray(b))
-      this.#spend(deepWork(a) + deepWork(b));
+      for (const side of [a, b]) this.#spendOnWalk(side);
     return isEqual(first, second);
   }
 
   #matches(text: Uint8Array, pattern: string): boolean {
     const { regex, bytesMax } = this.#patterns.get(pattern)!;
     if (text.length > bytesMax) throw new Fault(TOO_LARGE);
-    this.#spend(patternWork(text.length, bytesMax));
+    this.#spend(patternWork(text.length, bytesMax), 0);
     const isFound = regex.search(text, 0, text.length, this.#budget);
     if (isFound === undefined) throw new Fault(TOO_LARGE);
     return isFound;
@@ -408,6 +450,11 @@ function calculated(op: Arithmetic, first: TermValue, second: TermValue): TermVa
   }
   const [a, b] = [calculatedAs(first, second), calculatedAs(second, first)];
   return isAtom(a) && isAtom(b) ? calculate(op, a, b) : undefined;
+}
+
+function areWide(op: Arithmetic, a: unknown, b: unknown): boolean {
+  if (typeof a !== 'bigint' || typeof b !== 'bigint') return false;
+  return [a, b, op === 'multiply' ? a * b : 0n].some((integer) => !Number.isSafeInteger(Number(integer)));
 }
 
 function isTypedTime(value: TermValue): value is Typed {

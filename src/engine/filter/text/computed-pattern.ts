@@ -13,6 +13,7 @@ import {
 import { PATTERN_BYTES_MAX, REGEX_PROGRAM_BYTES_MAX } from '../../../core/limits/limits.js';
 import { Fault, TOO_LARGE } from '../../../core/record/verdict.js';
 import { refuseIn } from '../../../core/text-place.js';
+import type { Spend } from '../term-work.js';
 import type { WorkBudget } from '../work-budget.js';
 import { flaggedProgramBytes, mayIgnoreCase, regexSteps } from './pattern-size.js';
 import { fromRe2 } from './re2.js';
@@ -36,12 +37,12 @@ let last: Prepared | undefined;
 /** Runs the patterns of one evaluation. Compiling is charged whenever a pattern differs from the previous one. */
 export class ComputedPatterns {
   readonly #engine: RegexEngine;
-  readonly #spend: (work: number) => void;
+  readonly #spend: Spend;
   readonly #budget: WorkBudget;
   #paid: { readonly written: string; readonly regex: CompiledRegex } | undefined;
 
   /** `spend` charges the condition's share of the work, and throws if that is used up. `budget` is the filter's. */
-  constructor(engine: RegexEngine, spend: (work: number) => void, budget: WorkBudget) {
+  constructor(engine: RegexEngine, spend: Spend, budget: WorkBudget) {
     this.#budget = budget;
     this.#engine = engine;
     this.#spend = spend;
@@ -53,13 +54,16 @@ export class ComputedPatterns {
     const known = written === this.#paid?.written ? this.#paid : undefined;
     const isNew = known === undefined;
     this.#paid = undefined;
-    if (isNew) this.#spend(PATTERN_COMPILE_WORK + PATTERN_LETTER_WORK * written.length);
+    const lettersWork = PATTERN_LETTER_WORK * written.length;
+    if (isNew) this.#spend(PATTERN_COMPILE_WORK + lettersWork, PATTERN_COMPILE_WORK / 4 + lettersWork);
     try {
       if (written !== last?.written) last = prepared(written);
       const { pattern, programBytes, steps, foldedClasses } = last;
       if (programBytes > REGEX_PROGRAM_BYTES_MAX) throw new Fault(TOO_LARGE);
-      if (isNew) this.#spend(PATTERN_PROGRAM_BYTE_WORK * programBytes + PATTERN_FOLD_WORK * foldedClasses);
-      this.#spend(PATTERN_STEP_WORK * steps * text.length);
+      const [programWork, foldWork] = [PATTERN_PROGRAM_BYTE_WORK * programBytes, PATTERN_FOLD_WORK * foldedClasses];
+      if (isNew) this.#spend(programWork + foldWork, programWork / 2 + foldWork);
+      // The search charges the budget for what it really does.
+      this.#spend(PATTERN_STEP_WORK * steps * text.length, 0);
       this.#paid = known ?? { written, regex: this.#engine.compileBriefly(pattern) };
       const isFound = this.#paid.regex.search(text, 0, text.length, this.#budget);
       if (isFound === undefined) throw new Fault(TOO_LARGE);

@@ -18,7 +18,8 @@ export class LiteralSearch {
   readonly #shorter: Int32Array;
   /** One bit for each byte that the literal has. */
   readonly #has = new Int32Array(8);
-  #jumps = 0;
+  /** The work of the last search: 1 for each byte that it looked at, and 1 more for each one within a partial match. */
+  work = 0;
 
   constructor(literal: Uint8Array, fold: Uint8Array) {
     this.#literal = literal;
@@ -37,12 +38,6 @@ export class LiteralSearch {
     return this.endOfFirst(bytes, start, end) >= 0;
   }
 
-  /** Searches, and returns how many bytes of `bytes[start, end)` the search didn't jump over or leave unread. */
-  countBytesRead(bytes: Uint8Array, start: number, end: number): number {
-    const found = this.endOfFirst(bytes, start, end);
-    return (found < 0 ? end : found) - start - this.#jumps * (this.#literal.length - 1);
-  }
-
   /** The position after the leftmost occurrence in `bytes[start, end)`, or −1. */
   endOfFirst(bytes: Uint8Array, start: number, end: number): number {
     const literal = this.#literal;
@@ -50,28 +45,32 @@ export class LiteralSearch {
     const shorter = this.#shorter;
     const has = this.#has;
     const length = literal.length;
-    this.#jumps = 0;
+    this.work = 0;
     if (length === 0) return start;
     const first = literal[0]!;
     let matched = 0;
-    for (let i = start; i < end; i++) {
+    let work = 0;
+    let i = start;
+    for (; i < end && matched < length; i++) {
+      work += 1;
       const byte = fold[bytes[i]!]!;
       if (matched === 0) {
-        if (i + length > end) return -1;
+        if (i + length > end) break;
         // No occurrence can cover a byte that the literal lacks.
         const last = fold[bytes[i + length - 1]!]!;
         if ((has[last >> 5]! & (1 << last)) === 0) {
           i += length - 1;
-          this.#jumps += 1;
           continue;
         }
         if (byte !== first) continue;
       } else {
+        work += 1;
         while (matched > 0 && byte !== literal[matched]) matched = shorter[matched]!;
         if (byte !== literal[matched]) continue;
       }
-      if (++matched === length) return i + 1;
+      matched += 1;
     }
-    return -1;
+    this.work = work;
+    return matched === length ? i : -1;
   }
 }

@@ -62,10 +62,12 @@ export function compileTextLeaf(leaf: TextLeaf, regex: RegexEngine, isValidated:
   const search = literal === undefined ? undefined : new LiteralSearch(new TextEncoder().encode(literal), SAME_BYTES);
   return {
     match(bytes, start, end, budget) {
-      // A search often ends early or jumps over most bytes. A short text pays in full, which saves a second search.
-      const isLong = search !== undefined && end - start > REGEX_SUBJECT_BYTES_FLOOR;
-      const read = isLong ? search.countBytesRead(bytes, start, end) : end - start;
-      return budget?.spend(byteWork * read) === false ? TEXT_TOO_LARGE : matcher.match(bytes, start, end);
+      // A search often ends early or jumps over most bytes. A short text pays its length, which optimizations know.
+      if (search === undefined || end - start <= REGEX_SUBJECT_BYTES_FLOOR)
+        return budget?.spend(byteWork * (end - start)) === false ? TEXT_TOO_LARGE : matcher.match(bytes, start, end);
+      const isFound = search.test(bytes, start, end);
+      if (budget?.spend(byteWork * search.work) === false) return TEXT_TOO_LARGE;
+      return isFound || kind !== 'contains' ? TEXT_YES : TEXT_NO;
     },
   };
 }

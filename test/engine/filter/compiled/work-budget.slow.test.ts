@@ -72,6 +72,8 @@ describe('a record is too_large', () => {
       anyOf(40, { text: { field: 'words', kind: 'contains', pattern: 'x', case_insensitive: true } }),
     ],
     ['for long globs', anyOf(3, { text: { field: 'words', kind: 'glob', pattern: `*${'x?'.repeat(500)}*` } })],
+    ['for many searches that find their text late', `!(${Array(100).fill('search("{30}")').join(' && ')})`],
+    ['for a loop over a search that almost fits', 'parts.exists(p, padding.indexOf("ppqp") > 0)'],
     ['for many searches', repeated('search("zz")', 250)],
     ['for a pattern from the record', '(bits + bits + bits).matches(rule)'],
   ])('%s', (_, filter) => {
@@ -84,6 +86,8 @@ describe('a filter gives its result', () => {
     ['with a loop that fits', LOOP],
     ['with many text tests on a short text', repeated('some.contains("x")', 250)],
     ['with many searches, of which few run', `!(search("plain") || ${repeated('search("x")', 100)})`],
+    ['with many searches that find their text early', `!(${Array(100).fill('search("a")').join(' && ')})`],
+    ['with a loop over a search that ends early', 'parts.exists(p, padding.indexOf("p") > 0)'],
     ['with many text tests that jump over a long text', repeated('long.contains("CUSTOMER-0000001")', 100)],
     [
       'with many text tests that end early in a long text',

@@ -16,6 +16,7 @@ import { calleeNamed, FUNCTIONS } from '../../../../src/engine/filter/functions/
 import { isScaled } from '../../../../src/engine/filter/term-decimals.js';
 import { parseDuration, parseTime } from '../../../../src/engine/filter/term-times.js';
 import { type Atom, isNanos } from '../../../../src/engine/filter/term-values.js';
+import { WorkBudget } from '../../../../src/engine/filter/work-budget.js';
 import { exampleVerdicts } from '../../../support/filter/function-examples.js';
 import { valueOf } from '../../../support/filter/language-differential.js';
 import { loweredIn } from '../../../support/filter/languages.js';
@@ -92,9 +93,17 @@ describe('a fast body', () => {
     const run = new TermRun(new ValueTape());
     const outcomeOf = (makeBody: typeof referenceBody, call: Call, values: readonly (Atom | null)[]): unknown => {
       run.workLeft = 1_000_000;
+      run.budget = new WorkBudget();
       const result = makeBody(run, new Operand(), call)(...values.map((value) => new Operand().setConstant(value)));
       const size = result.kind < ABSENT ? result.entries : undefined;
-      return [values, call.words, result.kind, result.kind < LIST ? result.toConstant() : size, run.workLeft];
+      return [
+        values,
+        call.words,
+        result.kind,
+        result.kind < LIST ? result.toConstant() : size,
+        run.workLeft,
+        run.budget.workLeft,
+      ];
     };
     const trials = [...trialsOf(callee)];
     expect(trials.map((trial) => outcomeOf(FAST_BODIES.get(callee.name)!, ...trial))).toEqual(

@@ -109,10 +109,9 @@ export function expressionTest(
       if (truth !== MATCH && truth !== NO_MATCH) return truth;
       known[at] = truth === MATCH ? YES : NO;
     }
-    const workMax = Math.min(leaf.workMax, record.workLeft);
-    const result = run.evaluate(term, texts, workMax);
-    record.workLeft -= workMax - run.workLeft;
-    record.countWork(workMax - run.workLeft);
+    const { workLeft } = record;
+    const result = run.evaluate(term, texts, leaf.workMax, record);
+    record.countWork(Math.max(leaf.workMax - run.workLeft, workLeft - record.workLeft));
     const truth = truthOf(result, record);
     if (truth === UNKNOWN && key?.state === 'unstructured') record.mismatch = true;
     return truth;
@@ -129,9 +128,13 @@ function searchTest(filter: LoweredFilter, input: SearchInput, parts: ProgramPar
   const { byteWork } = input;
   if (byteWork === undefined) return () => search.test();
   return () => {
-    if (record.spend(byteWork * (record.payloadEnd - record.payloadStart))) return search.test();
-    record.fault = TOO_LARGE;
-    return FAULTED;
+    if (!record.spend(byteWork * (record.payloadEnd - record.payloadStart))) {
+      record.fault = TOO_LARGE;
+      return FAULTED;
+    }
+    const truth = search.test();
+    if (truth === MATCH) record.workLeft += byteWork * search.unreadBytes;
+    return truth;
   };
 }
 

@@ -4,10 +4,12 @@
  *
  * A function that isn't listed here works too, through `obvious-body.ts`.
  */
+import { SHORT_NUMBER_BYTES_MAX, WIDE_NUMBER_CHARGE } from '../../../../core/limits/expression-limits.js';
 import type { Call } from '../../functions/call.js';
 import { NEGATE, STRING_OF_ATOM } from '../../functions/conversions.js';
 import { BYTE_AT } from '../../functions/encodings.js';
 import { IpNetwork, type IpNotation } from '../../functions/ip-network.js';
+import { containsCharge } from '../../functions/texts.js';
 import { printJson } from './json-text.js';
 import { referenceBody } from './obvious-body.js';
 import {
@@ -37,7 +39,7 @@ import {
 } from './term-conversions.js';
 import { negated } from './term-operations.js';
 import type { Body, TermRun } from './term-run.js';
-import { countCodePoints, hasPart, hasPrefix, hasSuffix, type TextArena } from './term-texts.js';
+import { countCodePoints, hasPrefix, hasSuffix, lengthThrough, type TextArena } from './term-texts.js';
 import { isBeyondRange } from './time-text.js';
 import { asBytes, byName } from './typed-operands.js';
 
@@ -64,7 +66,15 @@ export const FAST_BODIES: ReadonlyMap<string, BodyMaker> = new Map(
     size: (_run, out) => (value) => sizeOf(value, out),
     int: (run, out, call) => converter(call.isVersion1 === true ? toIntOfVersion1 : toInt)(run, out, call),
     uint: converter(toUint),
-    double: converter(toDouble),
+    double(run, out, call) {
+      const convert = converter(toDouble)(run, out, call);
+      return (value) => {
+        const double = convert(value);
+        const isLong = value.kind === TEXT && value.end - value.start > SHORT_NUMBER_BYTES_MAX;
+        if (isLong && double.kind === DOUBLE) run.spend(0, WIDE_NUMBER_CHARGE);
+        return double;
+      };
+    },
     string(run, out, call) {
       const ofAtom = converter(printScalar, TEXT)(run, out, call);
       return (value) => (value.kind >= LIST && !value.typing?.meant ? printJson(run, value, out) : ofAtom(value));
@@ -76,7 +86,7 @@ export const FAST_BODIES: ReadonlyMap<string, BodyMaker> = new Map(
     duration(run, out, call) {
       const convert = converter(toDuration, DURATION)(run, out, call);
       if (call.isVersion1 !== true) return convert;
-      return (value) => (value.kind === TEXT && hasPart(value, GREEK_MU) ? IS_MISMATCH : convert(value));
+      return (value) => (value.kind === TEXT && lengthThrough(value, GREEK_MU) >= 0 ? IS_MISMATCH : convert(value));
     },
     json: (run, out, call) => (given) => {
       const value = asBytes(given);
@@ -96,7 +106,7 @@ export const FAST_BODIES: ReadonlyMap<string, BodyMaker> = new Map(
     'math.bitXor': bitOperation((a, b) => a ^ b),
     'math.bitShiftLeft': bitOperation((a, places) => (places <= 22 ? a * 2 ** places : undefined)),
     'math.bitShiftRight': bitOperation((a, places) => (places < 32 ? a >> places : 0)),
-    contains: textTest(hasPart),
+    contains: textTest(contains),
     startsWith: textTest(hasPrefix),
     endsWith: textTest(hasSuffix),
     lowerAscii: converter(
@@ -157,11 +167,17 @@ function toIntOfVersion1(value: Operand, out: Operand): Operand {
   return value.kind === DURATION ? IS_MISMATCH : toInt(value, out);
 }
 
-function textTest(test: (text: Operand, part: Operand) => boolean): BodyMaker {
-  return () => (first, second) => {
+function contains(text: Operand, part: Operand, run: TermRun): boolean {
+  const read = lengthThrough(text, part);
+  run.spend(0, containsCharge(text.end - text.start, part.end - part.start, read));
+  return read >= 0;
+}
+
+function textTest(test: (text: Operand, part: Operand, run: TermRun) => boolean): BodyMaker {
+  return (run) => (first, second) => {
     const text = byName(first);
     const part = byName(second);
-    return text.kind === TEXT && part.kind === TEXT ? booleanOf(test(text, part)) : operandError(text, part);
+    return text.kind === TEXT && part.kind === TEXT ? booleanOf(test(text, part, run)) : operandError(text, part);
   };
 }
 

@@ -1,10 +1,12 @@
 /** Prints a list or an object for `string(x)`. The text is that of `readableJson` in `../../typed-values.ts`. */
+import { TERM_WORK } from '../../../../core/limits/expression-limits.js';
 import { SLOT_STRING_ESCAPED } from '../../../../core/record/slots.js';
 import { BYTES, DOUBLE, FAULT_TOO_LARGE, IS_TOO_LARGE, LIST, NULL, OBJECT, Operand, TIME } from './operand.js';
 import type { TermCells } from './term-cells.js';
 import { printScalar, printWork, shownAs, shownText } from './term-conversions.js';
-import type { TermRun } from './term-run.js';
+import { sizeWork, type TermRun } from './term-run.js';
 import { TextArena } from './term-texts.js';
+import { unwrap } from './typed-operands.js';
 
 /** For each byte that JSON escapes, its escape. */
 const ESCAPES = Array.from({ length: 256 }, (_, byte) => {
@@ -24,9 +26,11 @@ export function printJson(run: TermRun, container: Operand, out: Operand): Opera
 
 /** Returns false if the work budget is used up. The output is charged too, so this stops once it exceeds the budget. */
 function write(run: TermRun, whole: Operand, depth: number): boolean {
-  const typed = run.counted(whole);
+  const typed = unwrap(whole);
   const value = shownAs(typed);
-  if (value.kind >= FAULT_TOO_LARGE || !run.spend(printWork(value)) || json.used > run.workLeft) return false;
+  const work = TERM_WORK + sizeWork(typed);
+  if (value.kind >= FAULT_TOO_LARGE || !run.spend(work, work)) return false;
+  if (!run.spend(printWork(value)) || json.used > run.workLeft) return false;
   if (value.kind === NULL) writeAscii('null');
   else if (value.kind === BYTES) writeNumbers(value);
   else if (value.kind < LIST) {

@@ -5,7 +5,7 @@
  * it can be a time, keep its logical type, or refer to a container in the payload. Temporary cells that were added
  * while an entry was computed lie within that entry's range, so iteration skips them.
  */
-import { HEADER_MAP_ENTRIES_MAX, HOLD_WORK } from '../../../../core/limits/expression-limits.js';
+import { HEADER_MAP_ENTRIES_MAX, HOLD_WORK, PLAIN_HOLD_CHARGE } from '../../../../core/limits/expression-limits.js';
 import { MARK_KEY_LAST, RECORD_KEY_HEADER } from '../../../../core/record/record-marks.js';
 import { SLOT_ARRAY, SLOT_OBJECT, SLOT_STRING, SLOT_TYPED, type Slots } from '../../../../core/record/slots.js';
 import type { ProgramDeps } from '../deps.js';
@@ -38,7 +38,8 @@ export function put(run: TermRun, cell: number, value: Operand): boolean {
 
 /** Like `put`, for a value whose size is known to be bounded. */
 export function putBounded(run: TermRun, cell: number, value: Operand): boolean {
-  if (!run.spend(HOLD_WORK)) return false;
+  const isPlain = value.kind === TEXT || value.kind <= BOOLEAN;
+  if (!run.spend(HOLD_WORK, isPlain ? PLAIN_HOLD_CHARGE : HOLD_WORK)) return false;
   fill(run, cell, value);
   return true;
 }

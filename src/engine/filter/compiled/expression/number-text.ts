@@ -63,12 +63,13 @@ export function readDouble(bytes: Uint8Array, start: number, end: number, out: O
   let digits = 0;
   let point = -1;
   let at = sign < 0 ? start + 1 : start;
-  for (; at < end && (bytes[at]! | 0x20) !== LOWER_E; at++) {
+  for (; at < end && (bytes[at]! | 0x20) !== LOWER_E && digits <= Number.MAX_SAFE_INTEGER; at++) {
     if (bytes[at] === POINT) point = at;
     else digits = digits * 10 + (bytes[at]! - ZERO);
   }
   let exponent = 0;
-  for (let next = at + 1; next < end; next++) exponent = exponent * 10 + Math.max(bytes[next]! - ZERO, 0);
+  for (let next = at + 1; next < end && digits <= Number.MAX_SAFE_INTEGER; next++)
+    exponent = exponent * 10 + Math.max(bytes[next]! - ZERO, 0);
   const power = (at < end && bytes[at + 1] === MINUS ? 0 - exponent : exponent) - (point < 0 ? 0 : at - point - 1);
   if (digits > Number.MAX_SAFE_INTEGER || Math.abs(power) > EXACT_TENS_MAX) {
     out.number = Number(out.setBytes(TEXT, bytes, start, end).toConstant());

@@ -53,9 +53,12 @@ function readerOf(run: TermRun, parameters: readonly Parameter[]): (argument: Op
 
 /** Checks the work budget in advance, because a copy is only charged after it was made. */
 function canPayForCopy(run: TermRun, container: Operand): boolean {
-  const { workLeft } = run;
+  const { workLeft, budget } = run;
+  const budgetLeft = budget.workLeft;
+  budget.workLeft = Math.floor(budgetLeft / COPY_WORK_FACTOR);
   run.workLeft = Math.floor(workLeft / COPY_WORK_FACTOR);
   const canPay = run.spendDeepSize(container, 0);
+  budget.workLeft = budgetLeft;
   run.workLeft = canPay ? workLeft : -1;
   return canPay;
 }

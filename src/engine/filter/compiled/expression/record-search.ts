@@ -4,7 +4,7 @@
  * JSON is searched in its raw bytes, so a number matches as it is written. Other codecs are searched on the tape, the
  * parsed form. To report the same fault as the reference evaluator, the order is: headers, payload, key.
  */
-import { PRINT_WORK, TERM_WORK } from '../../../../core/limits/expression-limits.js';
+import { FILTER_WORK_MAX, PRINT_WORK, TERM_WORK } from '../../../../core/limits/expression-limits.js';
 import { isCompressedField, isUnknownBinary } from '../../../../core/record/compression.js';
 import { MARK_KEY_LAST } from '../../../../core/record/record-marks.js';
 import { SLOT_OBJECT, SLOT_STRING, type Slots } from '../../../../core/record/slots.js';
@@ -15,6 +15,7 @@ import { type LoweredFilter, mayBeBinaryId } from '../../ir.js';
 import { isInCompressed } from '../../text/compressed-fields.js';
 import type { SearchInput } from '../../term.js';
 import { SoughtText } from '../../text/sought-text.js';
+import { WorkBudget } from '../../work-budget.js';
 import type { ProgramDeps } from '../deps.js';
 import type { KeyValues } from '../key-values.js';
 import type { TestResult } from '../leaf-tests.js';
@@ -35,6 +36,9 @@ const OPEN_OBJECT = 0x7b;
 /** The bytes with which a JSON number can begin (including NaN and Infinity), and those with which it can continue. */
 const BEGINS_NUMBER = byteSet(/[-\dNI]/);
 const IS_IN_NUMBER = byteSet(/[-+.\w]/);
+
+/** The values that a search visits count only toward its own limit, which ends before this budget does. */
+const OWN_BUDGET = new WorkBudget(FILTER_WORK_MAX);
 
 function byteSet(pattern: RegExp): Uint8Array {
   return Uint8Array.from({ length: 256 }, (_, byte) => Number(pattern.test(String.fromCharCode(byte))));
@@ -71,6 +75,8 @@ export class RecordSearch {
   /** Why a part of this record couldn't be read, so that "not found" would be a guess. */
   private unreadReason: Reason = NO_REASON;
   private workLeft = 0;
+  /** The bytes of the payload that the last test didn't read, because it found a text in a header or in JSON. */
+  unreadBytes = 0;
   private usesSieve = true;
   /** Copies of this record's `bytes` fields that hold compressed data. */
   private compressed: Uint8Array[] | null = null;
@@ -126,7 +132,9 @@ export class RecordSearch {
     }
     this.workLeft = this.workMax;
     const keyStart = this.keyStart();
-    const isFound = this.isInHeaders(keyStart) || this.isInPayload() || (this.workLeft >= 0 && this.isInKey(keyStart));
+    const isInHeaders = this.isInHeaders(keyStart);
+    this.unreadBytes = isInHeaders ? record.payloadEnd - record.payloadStart : 0;
+    const isFound = isInHeaders || this.isInPayload() || (this.workLeft >= 0 && this.isInKey(keyStart));
     record.countWork(this.workMax - this.workLeft);
     record.fault = this.workLeft < 0 ? TOO_LARGE : isFound ? NO_REASON : this.unreadReason;
     if (record.fault !== NO_REASON) return FAULTED;
@@ -176,7 +184,11 @@ export class RecordSearch {
     if (!source.isReady)
       return this.spend(payloadEnd - payloadStart) && this.sought.isIn(bytes, payloadStart, payloadEnd);
     const start = this.mayBeJson ? values.plainStart : -1;
-    if (start >= 0) return this.spend(payloadEnd - start) && this.isInJson(bytes, start, payloadEnd);
+    if (start >= 0) {
+      const past = this.spend(payloadEnd - start) ? this.findInJson(bytes, start, payloadEnd) : -1;
+      if (past >= 0) this.unreadBytes = payloadEnd - past;
+      return past >= 0;
+    }
     if (this.isOnTape(this.inPayload)) return true;
     return !values.lacksUnknownFields && named?.someUnknownField(this.isInUnknownField) === true;
   }
@@ -200,7 +212,7 @@ export class RecordSearch {
     const fault = isNamed || bytes[start] === OPEN_OBJECT ? key.load() : MALFORMED;
     if (fault === NO_REASON && key.state === 'structured') {
       const { plainStart } = key.values;
-      if (plainStart >= 0) return this.isInJson(key.unpacked ?? bytes, plainStart, key.end);
+      if (plainStart >= 0) return this.findInJson(key.unpacked ?? bytes, plainStart, key.end) >= 0;
       return this.isOnTape(this.inKey) || key.someUnknownField(this.isInUnknownField);
     }
     if (isNamed && fault !== NO_REASON && !mayBeBinaryId(fault, bytes, start, end)) this.unreadReason = fault;
@@ -208,8 +220,11 @@ export class RecordSearch {
     return isNamed && key.unpacked ? this.sought.isInBytes(key.unpacked) : this.sought.isInBytes(bytes, start, end);
   }
 
-  /** The JSON must be valid, and the caller must have charged its bytes as work. Member names are not searched. */
-  private isInJson(bytes: Uint8Array, start: number, end: number): boolean {
+  /**
+   * Returns the end of the first value that has a text, or −1. The JSON must be valid, and the caller must have charged
+   * its bytes as work. Member names are not searched.
+   */
+  private findInJson(bytes: Uint8Array, start: number, end: number): number {
     const { sought, run } = this;
     for (let at = start; at < end;) {
       const first = at++;
@@ -226,17 +241,18 @@ export class RecordSearch {
         const isFound = isEscaped
           ? this.isInText(run.parser.unescape(bytes, first + 1, past, this.out), 0)
           : sought.isIn(bytes, first + 1, past - 1);
-        if (isFound) return true;
+        if (isFound) return past;
       } else if (sought.mayBeInNumber && BEGINS_NUMBER[bytes[first]!] === 1) {
         while (at < end && IS_IN_NUMBER[bytes[at]!] === 1) at += 1;
-        if (sought.isIn(bytes, first, at)) return true;
+        if (sought.isIn(bytes, first, at)) return at;
       }
     }
-    return false;
+    return -1;
   }
 
   private isOnTape(term: CompiledTerm): boolean {
-    const { kind, number } = this.run.evaluate(term, this.payload.source.texts, this.workLeft);
+    OWN_BUDGET.refill();
+    const { kind, number } = this.run.evaluate(term, this.payload.source.texts, this.workLeft, OWN_BUDGET);
     this.workLeft = this.run.workLeft;
     return kind < FAULT_TOO_LARGE && number === 1;
   }

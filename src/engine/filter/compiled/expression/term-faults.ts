@@ -1,8 +1,8 @@
 /** Proves that an expression can't fault, as by using up its work budget, so that an optimization may skip it. */
-import { ENTRY_WORK, TERM_WORK } from '../../../../core/limits/expression-limits.js';
+import { ENTRY_WORK, TERM_WORK, WIDE_NUMBER_CHARGE } from '../../../../core/limits/expression-limits.js';
 import { SOURCE_NAME_BYTES_MAX } from '../../../../core/limits/limits.js';
 import type { Callee } from '../../functions/declaration.js';
-import { callWork } from '../../term-work.js';
+import { callWork, mayBeWide } from '../../term-work.js';
 import { type ExpressionLeaf, forEachTerm, operandsOf, type Term } from '../../term.js';
 
 /**
@@ -12,10 +12,14 @@ import { type ExpressionLeaf, forEachTerm, operandsOf, type Term } from '../../t
  * If the work is linear, each term runs at most once for every two bytes of the payload, and sees each part of it once.
  * A part costs at most three times its size: once as a result, and twice in an equality. Each `+` may add a copy,
  * and a function multiplies them by its `growth`.
+ *
+ * `chargeMax` is the leaf's part of the filter's budget. The charge is within that bound on the work, except for wide
+ * numbers, and for the functions that have work of their own.
  */
 export function expressionMayFault(
   { term, inputs, workMax }: ExpressionLeaf,
   payloadBytes: number = Infinity,
+  chargeMax: number = workMax / 2,
 ): boolean {
   // Even `has` of these needs the record's schema, which may be unknown.
   if (inputs.some((input) => input.from === 'key' || (input.from === 'record' && input.field === 'schema_id')))
@@ -24,6 +28,7 @@ export function expressionMayFault(
   if (inputs.some((input) => input.from === 'search' && payloadBytes > input.workMax)) return true;
   let terms = 0;
   let calls = 0;
+  let products = 0;
   let copies = 1;
   let growth = 1;
   let textBytes = 0;
@@ -32,6 +37,7 @@ export function expressionMayFault(
     terms += 1;
     calls += callWork(one);
     if (one.term === 'arithmetic' && one.op === 'add') copies += 1;
+    if (one.term === 'arithmetic' && mayBeWide(one.op)) products += 1;
     if (one.term === 'call') {
       growth *= one.callee.cost.growth ?? 1;
       textBytes = Math.max(textBytes, one.callee.cost.printedBytes ?? 0);
@@ -48,7 +54,10 @@ export function expressionMayFault(
     else if (input.from !== 'record' || ['key', 'stored_key', 'schema'].includes(input.field)) inputBytes = Infinity;
   });
   const workPerRun = TERM_WORK + copies * growth * (textBytes + 3 * ENTRY_WORK);
-  return !isLinear(term) || Math.ceil(inputBytes / 2) * (terms * workPerRun + calls) > workMax;
+  const work = terms * workPerRun + calls;
+  const charge = (calls > 0 ? 3 * work - calls : work) + WIDE_NUMBER_CHARGE * products;
+  const runs = Math.ceil(inputBytes / 2);
+  return !isLinear(term) || runs * work > workMax || runs * charge > chargeMax;
 }
 
 /** True if loops read only their own element, and no term has faults of its own. `level` is the innermost loop. */

@@ -2,11 +2,19 @@
  * The state of one evaluation of an expression: its temporary strings and containers, and its remaining work budget
  * (`core/limits/expression-limits.ts`). Evaluations never nest, so all programs with the same tape share one `TermRun`.
  */
-import { ENTRY_WORK, JSON_BYTE_WORK, MEMBER_WORK, TERM_WORK } from '../../../../core/limits/expression-limits.js';
+import {
+  COMPARE_CHARGE,
+  ENTRY_WORK,
+  JSON_BYTE_WORK,
+  MEMBER_WORK,
+  TERM_WORK,
+} from '../../../../core/limits/expression-limits.js';
 import { SLOT_STRING, SLOT_STRING_ESCAPED, SLOT_TYPED } from '../../../../core/record/slots.js';
 import { ValueTape } from '../../../../core/record/value-tape.js';
 import { Fault, TOO_LARGE } from '../../../../core/record/verdict.js';
 import { EQUAL } from '../../compare.js';
+import { resultCharge, type Spend, visitCharge } from '../../term-work.js';
+import type { WorkBudget } from '../../work-budget.js';
 import type { ComputedPatterns } from '../../text/computed-pattern.js';
 import { EmbeddedJson } from './embedded-json.js';
 import { FieldDefaults } from './field-defaults.js';
@@ -53,7 +61,9 @@ export class TermRun {
   readonly defaults = new FieldDefaults(this.arena);
   /** True once an operand may refer to the tape, which must then not be cleared. */
   holdsCells = false;
+  /** What is left of the condition's limit. It is negative too once the filter's budget is used up. */
   workLeft = 0;
+  budget!: WorkBudget;
   /** Regexes whose pattern is computed from the record. Created on first use in an evaluation. */
   patterns: ComputedPatterns | null = null;
   readonly parser = new EmbeddedJson(this.embedded.tape, this.arena);
@@ -67,8 +77,9 @@ export class TermRun {
   }
 
   /** Evaluates a whole leaf. Only the kind of the result, and whether it is YES, may be used. */
-  evaluate(term: CompiledTerm, texts: Texts, workMax: number): Operand {
+  evaluate(term: CompiledTerm, texts: Texts, workMax: number, budget: WorkBudget): Operand {
     const { taped, embedded } = this;
+    this.budget = budget;
     this.workLeft = workMax;
     this.holdsCells = false;
     this.patterns = null;
@@ -102,17 +113,33 @@ export class TermRun {
 
   /** Like `counted`, for the few operations that see a wrapper's own fields. */
   countedWrapped(result: Operand): Operand {
-    return this.spend(TERM_WORK + sizeWork(unwrap(result))) || result.kind >= FAULT_TOO_LARGE ? result : IS_TOO_LARGE;
+    const size = sizeWork(unwrap(result));
+    return this.spend(TERM_WORK + size, resultCharge(size)) || result.kind >= FAULT_TOO_LARGE ? result : IS_TOO_LARGE;
   }
 
-  /** Returns false if the work is used up. The caller may then return any value, because `counted` drops it. */
-  spend(work: number): boolean {
+  /**
+   * Counts `work` toward the condition's limit, and takes `charge` from the filter's budget. Returns false if either is
+   * used up. The caller may then return any value, because `counted` drops it.
+   */
+  spend(work: number, charge: number = work >> 1): boolean {
+    if ((this.budget.workLeft -= charge) < 0) this.workLeft = -1;
     return (this.workLeft -= work) >= 0;
   }
 
+  /** Charges for hashing a text that is looked up in an object. */
+  spendOnKey({ start, end }: Operand): void {
+    this.spend(0, (end - start) >> 1);
+  }
+
+  /** Spends the size of one value that a walk through a container visits. */
+  spendOnVisit(value: Operand): boolean {
+    const size = sizeWork(value);
+    return this.spend(size, visitCharge(size, value.kind >= LIST));
+  }
+
   /** Like `spend`, for code that is shared with the reference evaluator. It throws a `Fault`. */
-  readonly spendOrThrow = (work: number): void => {
-    if (!this.spend(work)) throw new Fault(TOO_LARGE);
+  readonly spendOrThrow: Spend = (work, charge) => {
+    if (!this.spend(work, charge)) throw new Fault(TOO_LARGE);
   };
 
   cellsOf(container: Operand): TermCells {
@@ -174,7 +201,8 @@ export class TermRun {
       const areUntyped = kind < SLOT_TYPED && item.typing === null;
       if (areUntyped && (kind === SLOT_STRING || kind === SLOT_STRING_ESCAPED) !== (item.kind === TEXT)) continue;
       const element = unwrap(cells.value(cell, this.element));
-      if (element.kind === TEXT) this.spend(sizeWork(element));
+      if (element.kind === TEXT) this.spendOnVisit(element);
+      if ((element.kind === TEXT) === (item.kind === TEXT)) this.spend(0, COMPARE_CHARGE);
       if (this.equals(item, element)) return true;
       this.arena.used = used;
     }
@@ -183,13 +211,13 @@ export class TermRun {
 
   /** Spends the size of a value and of all keys and values in it. */
   spendDeepSize(value: Operand, depth: number): boolean {
-    if (!this.spend(sizeWork(value))) return false;
+    if (!this.spendOnVisit(value)) return false;
     if (value.kind < LIST) return true;
     const cells = this.cellsOf(value);
     const { used } = this.arena;
     for (let entryIndex = 0; entryIndex < value.entries; entryIndex++) {
       const cell = cells.entry(value, entryIndex);
-      if (value.kind === OBJECT) this.spend(sizeWork(cells.keyOf(cell, this.scratchOperand(depth))));
+      if (value.kind === OBJECT) this.spendOnVisit(cells.keyOf(cell, this.scratchOperand(depth)));
       if (!this.spendDeepSize(cells.value(cell, this.scratchOperand(depth)), depth + 1)) return false;
       this.arena.used = used;
     }
@@ -234,7 +262,7 @@ export class TermRun {
   }
 }
 
-function sizeWork(value: Operand): number {
+export function sizeWork(value: Operand): number {
   if (value.kind < TEXT || value.kind >= ABSENT) return 0;
   if (value.kind < LIST) return value.end - value.start;
   return (value.kind === LIST ? ENTRY_WORK : MEMBER_WORK) * value.entries;

@@ -3,6 +3,9 @@ import { TERM_MEMORY_BYTES_KEPT } from '../../../../core/limits/expression-limit
 import { LOWER_ASCII } from '../../text/text-search.js';
 import { isText, type Operand, TEXT } from './operand.js';
 
+/** A native copy is far faster, but allocates a view. */
+const LONG_COPY_BYTES = 4096;
+
 /** Holds the texts that one evaluation decodes or makes. Each byte counts as work, and that bounds their size. */
 export class TextArena {
   /** Growing replaces the array. A text keeps its position, and stays valid in the old array too. */
@@ -30,7 +33,8 @@ export class TextArena {
   copy(from: Uint8Array, start: number, end: number, out: Operand): Operand {
     const to = this.take(end - start);
     const { bytes } = this;
-    for (let at = 0; at < end - start; at++) bytes[to + at] = from[start + at]!;
+    if (end - start >= LONG_COPY_BYTES) bytes.set(from.subarray(start, end), to);
+    else for (let at = 0; at < end - start; at++) bytes[to + at] = from[start + at]!;
     return out.setBytes(TEXT, bytes, to, this.used);
   }
 
@@ -76,10 +80,13 @@ export function hasSuffix({ bytes, start, end }: Operand, part: Operand): boolea
 /** The reusable failure table of the Knuth–Morris–Pratt search. A longer substring allocates its own. */
 const FAILURE_TABLE = new Int32Array(4096);
 
-/** Searches in linear time like `LiteralSearch`, but for a part that may differ in every call. */
-export function hasPart(text: Operand, { bytes, start, end }: Operand): boolean {
+/**
+ * Returns the length of the text up to the end of the first `part` in it, or −1. It takes linear time like
+ * `LiteralSearch`, but the part may differ in every call.
+ */
+export function lengthThrough(text: Operand, { bytes, start, end }: Operand): number {
   const length = end - start;
-  if (length > text.end - text.start) return false;
+  if (length > text.end - text.start) return -1;
   const failure = length < FAILURE_TABLE.length ? FAILURE_TABLE : new Int32Array(length + 1);
   for (let at = 1, matched = 0; at < length; at++) {
     while (matched > 0 && bytes[start + at] !== bytes[start + matched]) matched = failure[matched]!;
@@ -87,10 +94,11 @@ export function hasPart(text: Operand, { bytes, start, end }: Operand): boolean 
     failure[at + 1] = matched;
   }
   let matched = 0;
-  for (let at = text.start; at < text.end && matched < length; at++) {
-    const byte = text.bytes[at];
+  let at = text.start;
+  for (const { bytes: subject, end: past } = text; at < past && matched < length; at++) {
+    const byte = subject[at];
     while (matched > 0 && byte !== bytes[start + matched]) matched = failure[matched]!;
     if (byte === bytes[start + matched]) matched += 1;
   }
-  return matched === length;
+  return matched === length ? at - text.start : -1;
 }

@@ -8,8 +8,9 @@
  * - `string()` of an integer beyond 2^53 or of a Protobuf message
  * - `search` on a key that names a schema, or for a number in a binary payload
  * - a number or duration in a string with very many digits
- * - `contains` with a computed part of 4 KiB or more
+ * - `contains` with a computed part, or a copy of a text, of 4 KiB or more
  */
+import { WIDE_NUMBER_CHARGE } from '../../../../core/limits/expression-limits.js';
 import { MATCH } from '../../../../core/record/truth.js';
 import { Fault } from '../../../../core/record/verdict.js';
 import { opCode, truthOfOrder } from '../../compare.js';
@@ -17,8 +18,8 @@ import { ComputedPatterns } from '../../text/computed-pattern.js';
 import type { WorkBudget } from '../../work-budget.js';
 import { subjectBytesMaxOf } from '../../text/pattern-bound.js';
 import type { RegexEngine } from '../../text/regex.js';
-import type { Relation } from '../../term-values.js';
-import { callWork, patternWork } from '../../term-work.js';
+import type { Arithmetic, Relation } from '../../term-values.js';
+import { callCharge, callWork, mayBeWide, patternWork } from '../../term-work.js';
 import type { Term, TermOf } from '../../term.js';
 import { FAST_BODIES } from './fast-bodies.js';
 import { declaredOrder } from './json-text.js';
@@ -46,7 +47,7 @@ import {
   TEXT,
   YES,
 } from './operand.js';
-import { arithmetic } from './term-operations.js';
+import { arithmetic, isSafe } from './term-operations.js';
 import type { CompiledTerm, TermRun } from './term-run.js';
 import { byName, comparedAs, hasName, holderOf } from './typed-operands.js';
 import { NOWHERE } from '../values.js';
@@ -82,9 +83,9 @@ export class TermCompiler {
 
   compile(term: Term): CompiledTerm {
     const { run } = this;
-    const work = callWork(term);
+    const [work, charge] = [callWork(term), callCharge(term)];
     const operation = this.operation(term);
-    return work === 0 ? operation : () => (run.spend(work) ? operation() : IS_TOO_LARGE);
+    return work + charge === 0 ? operation : () => (run.spend(work, charge) ? operation() : IS_TOO_LARGE);
   }
 
   private operation(term: Term): CompiledTerm {
@@ -118,7 +119,7 @@ export class TermCompiler {
       case 'call':
         return this.call(term, out);
       case 'arithmetic':
-        return this.binary(term.left, term.right, (left, right) => arithmetic(term.op, left, right, out, run.arena));
+        return this.binary(term.left, term.right, arithmeticOf(run, term.op, out));
       case 'relation':
         return this.binary(term.left, term.right, relationOf(run, term.op));
       case 'in':
@@ -227,6 +228,7 @@ export class TermCompiler {
       const whole = run.countedWrapped(ofTerm());
       if (whole.kind >= ABSENT) return whole === IS_UNSET ? IS_ABSENT : whole;
       const step = run.counted(keyTerm());
+      if (step.kind === TEXT) run.spendOnKey(step);
       return step.kind >= ABSENT ? step : memberOf(run, holderOf(whole, step), step, name, out);
     };
   }
@@ -239,7 +241,7 @@ export class TermCompiler {
       const whole = run.countedWrapped(term());
       if (whole === IS_UNSET ? isVersion1 : whole.kind >= ABSENT) return whole === IS_UNSET ? IS_ABSENT : whole;
       const holder = holderOf(whole, key);
-      const cell = run.spend(key.end - key.start) && holder.kind === OBJECT ? run.memberCell(holder, key) : NOWHERE;
+      const cell = run.spendOnVisit(key) && holder.kind === OBJECT ? run.memberCell(holder, key) : NOWHERE;
       if (cell === NOWHERE || holder.typing?.meaning.fields?.implicit.has(name) !== true)
         return booleanOf(cell !== NOWHERE);
       return booleanOf(!isZero(run.counted(run.cellsOf(holder).value(cell, out))));
@@ -253,6 +255,7 @@ export class TermCompiler {
       const holder = holderOf(run.countedWrapped(term()), value);
       if (holder.kind < LIST || holder.kind >= ABSENT) return operandError(holder);
       if (holder.kind === LIST) return booleanOf(run.contains(holder, value));
+      if (value.kind === TEXT) run.spendOnKey(value);
       const key = byName(value);
       return isVersion1 && (key.kind === NULL || key.kind >= LIST)
         ? operandError(key)
@@ -282,7 +285,7 @@ export class TermCompiler {
     return this.unary(of, (text) => {
       const { kind, bytes, start, end } = byName(text);
       if (kind !== TEXT) return operandError(text);
-      if (end - start > bytesMax || !run.spend(patternWork(end - start, bytesMax) | 0)) return IS_TOO_LARGE;
+      if (end - start > bytesMax || !run.spend(patternWork(end - start, bytesMax) | 0, 0)) return IS_TOO_LARGE;
       const isFound = regex.search(bytes, start, end, budget);
       return isFound === undefined ? IS_TOO_LARGE : booleanOf(isFound);
     });
@@ -412,6 +415,20 @@ function relationOf(run: TermRun, relation: Relation): Binary {
     if (!areAlike(left, right) || left.kind === NULL || left.kind >= LIST) return operandError(left, right);
     return booleanOf(truthOfOrder(op, orderOf(left, right)) === MATCH);
   };
+}
+
+function arithmeticOf(run: TermRun, op: Arithmetic, out: Operand): Binary {
+  const isCharged = mayBeWide(op);
+  return (left, right) => {
+    if (isCharged && areWide(op, left, right)) run.spend(0, WIDE_NUMBER_CHARGE);
+    return arithmetic(op, left, right, out, run.arena);
+  };
+}
+
+function areWide(op: Arithmetic, left: Operand, right: Operand): boolean {
+  if (left.kind !== INTEGER || right.kind !== INTEGER) return false;
+  const isLargeProduct = op === 'multiply' && Math.abs(left.number * right.number) > Number.MAX_SAFE_INTEGER;
+  return isLargeProduct || !isSafe(left) || !isSafe(right);
 }
 
 /** As in Protobuf, −0.0 isn't zero. */

@@ -97,9 +97,7 @@ function exactClausesOf(root: Predicate): Clause[] {
   });
   const share = workLeft / expressions.length;
   mayFault ||= workLeft < 0;
-  mayFault ||= expressions.some((leaf) =>
-    expressionMayFault({ ...leaf, workMax: Math.min(leaf.workMax, share) }, REGEX_SUBJECT_BYTES_FLOOR),
-  );
+  mayFault ||= expressions.some((leaf) => expressionMayFault(leaf, REGEX_SUBJECT_BYTES_FLOOR, share));
   const numbers = conjunctsOf(root).flatMap((leaf) =>
     leaf.node === 'compare' && (leaf.op === 'eq' || leaf.op === 'in' || paths.size === 1) ? numberClauseOf(leaf) : [],
   );
