@@ -45,9 +45,14 @@ export const NEGATE: Callee = {
 export const STRING_OF_ATOM: Callee = {
   name: 'string of an atom',
   isConversion: true,
-  cost: { work: PRINT_WORK, surcharge: PRINT_WORK / 4, score: 60, growth: 1, printedBytes: 32 },
+  cost: { work: PRINT_WORK, score: 60, growth: 1, printedBytes: 32 },
   overloads: [
-    ...[TEXT, BOOLEAN, INTEGER, DOUBLE, DECIMAL, TIME, DURATION].map((one) => overload([one], 'a string', atomText)),
+    ...[TEXT, BOOLEAN, INTEGER, DOUBLE, DECIMAL].map((one) => overload([one], 'a string', atomText)),
+    overload([TIME], 'a string', (time) => {
+      addSurcharge(PRINT_WORK);
+      return atomText(time);
+    }),
+    overload([DURATION], 'a string', atomText),
     overload([BYTES], 'a string', textInBytes),
   ],
 };

@@ -21,7 +21,7 @@ const TEMPLATE_BYTE_WORK = 8;
 /** What the filter's budget pays on top: for a clause, a digit of an exact double, and a U+FFFD in bytes. */
 const CLAUSE_SURCHARGE = 24;
 const DIGIT_SURCHARGE = 4;
-const REPAIR_SURCHARGE = 128;
+const REPAIR_SURCHARGE = 192;
 
 /** The template parameter. A literal is validated by formatting zeros, since every valid clause accepts an integer. */
 export const TEMPLATE = textFor(

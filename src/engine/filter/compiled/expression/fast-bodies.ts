@@ -4,7 +4,7 @@
  *
  * A function that isn't listed here works too, through `obvious-body.ts`.
  */
-import { SHORT_NUMBER_BYTES_MAX, WIDE_NUMBER_CHARGE } from '../../../../core/limits/expression-limits.js';
+import { PRINT_WORK, SHORT_NUMBER_BYTES_MAX, WIDE_NUMBER_CHARGE } from '../../../../core/limits/expression-limits.js';
 import type { Call } from '../../functions/call.js';
 import { NEGATE, STRING_OF_ATOM } from '../../functions/conversions.js';
 import { BYTE_AT } from '../../functions/encodings.js';
@@ -62,7 +62,7 @@ const GREEK_MU = new Operand().setConstant('\u03bc');
 export const FAST_BODIES: ReadonlyMap<string, BodyMaker> = new Map(
   Object.entries<BodyMaker>({
     [NEGATE.name]: converter(negated),
-    [STRING_OF_ATOM.name]: converter(printScalar, TEXT),
+    [STRING_OF_ATOM.name]: stringOfAtom,
     size: (_run, out) => (value) => sizeOf(value, out),
     int: (run, out, call) => converter(call.isVersion1 === true ? toIntOfVersion1 : toInt)(run, out, call),
     uint: converter(toUint),
@@ -76,7 +76,7 @@ export const FAST_BODIES: ReadonlyMap<string, BodyMaker> = new Map(
       };
     },
     string(run, out, call) {
-      const ofAtom = converter(printScalar, TEXT)(run, out, call);
+      const ofAtom = stringOfAtom(run, out, call);
       return (value) => (value.kind >= LIST && !value.typing?.meant ? printJson(run, value, out) : ofAtom(value));
     },
     timestamp(run, out, call) {
@@ -142,6 +142,14 @@ function converter(convert: Conversion, wanted?: number): BodyMaker {
       const value = isMeant ? meant : plain;
       return isBeyondRange(value) ? IS_MISMATCH : convert(value, out, arena);
     };
+}
+
+function stringOfAtom(run: TermRun, out: Operand, call: Call): Body {
+  const print: Conversion = (value, text, arena) => {
+    if (value.kind === TIME) run.spend(0, PRINT_WORK);
+    return printScalar(value, text, arena);
+  };
+  return converter(print, TEXT)(run, out, call);
 }
 
 /** `operate` gets integers from 0 to 2^31−1. If it returns undefined, or for other values, the reference body runs. */
