@@ -60,7 +60,7 @@ beforeAll(() => {
   }
   // A test's commands and its service's workers have no mistake, so plant only those of the service's main thread.
   mkdirSync(join(copy, 'dist'));
-  for (const folder of ['bundle', 'src', 'workers'])
+  for (const folder of ['bundle', 'src', 'test', 'workers'])
     symlinkSync(join(ROOT, 'dist', folder), join(copy, 'dist', folder));
   // Built test helpers look for their fixtures beside `dist`.
   symlinkSync(join(ROOT, 'test'), join(checkout, 'test'));

@@ -14,7 +14,7 @@ export const FAULTY_WORKER = new URL('../../dist/test/support/faulty-worker.js',
 export const SCRIPTED_WORKER = new URL('../../dist/test/support/scripted-worker.js', import.meta.url);
 
 const MODULES = new URL('../../dist/workers/modules.js', import.meta.url);
-const THREAD = new URL('../../dist/bundle/thread.cjs', import.meta.url);
+const THREAD = new URL('../../dist/test/support/cached-thread.js', import.meta.url);
 
 export interface LogLine {
   readonly level: string;
