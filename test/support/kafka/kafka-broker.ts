@@ -6,7 +6,7 @@
  */
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { appendFileSync, existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { appendFileSync, cpSync, existsSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { testSuite } from '../fuzz-mode.js';
@@ -122,7 +122,7 @@ export async function startKafkaBroker({
     'broker.heartbeat.interval.ms=500',
   ];
   writeFileSync(properties, [...own, ...(secure?.settings ?? []), ...settings, ''].join('\n'));
-  await run(jars, ['kafka.tools.StorageTool', 'format', '-t', CLUSTER_ID, '-c', properties]);
+  await format(jars, properties, dataFolder, joins?.node);
   let server = await startServer(jars, properties, plugIn);
   return {
     address: `127.0.0.1:${port}`,
@@ -166,6 +166,23 @@ export function kafkaJars(version: KafkaVersion): string {
   const jars = kafkaFolder(version);
   if (existsSync(jars)) return jars;
   throw new Error(`Kafka ${version} is not in ${jars}. Fetch it with: npm run test:setup`);
+}
+
+/** Formatting takes a start of Java. It gives every first node the same files, so those are kept beside the jars. */
+async function format(jars: string, properties: string, dataFolder: string, joiningNode?: number): Promise<void> {
+  const kept = join(jars, `formatted-${CLUSTER_ID}`);
+  if (joiningNode === undefined && existsSync(kept)) return cpSync(kept, dataFolder, { recursive: true });
+  await run(jars, ['kafka.tools.StorageTool', 'format', '-t', CLUSTER_ID, '-c', properties]);
+  if (joiningNode !== undefined) return;
+  const draft = `${kept}.${crypto.randomUUID()}`;
+  cpSync(dataFolder, draft, { recursive: true });
+  try {
+    renameSync(draft, kept);
+  } catch (thrown) {
+    // Another test may have formatted one at the same time.
+    if (!existsSync(kept)) throw thrown;
+    rmSync(draft, { recursive: true });
+  }
 }
 
 async function run(jars: string, parameters: readonly string[]): Promise<void> {
