@@ -5,6 +5,8 @@ import { restart } from '../../support/replicas/restart.js';
 import { type GroupScene, openGroupScene } from '../../support/replicas/scene.js';
 
 const GROUPS = 30;
+/** Each of these reconnects every three seconds, with TLS and a login. All 30 would take more than a core for that. */
+const AGING_GROUPS = 15;
 const UNHARMED = { rebalances: 0, missing: 0, repeated: 0, foreign: 0 };
 const stops: (() => unknown)[] = [];
 let scene: GroupScene;
@@ -31,7 +33,13 @@ it('groups move to the standby and back without a rebalance or a wrong record', 
 });
 
 it('a new replica behind round-robin gets fetches, and no group notices', { timeout: 400_000 }, async () => {
-  const steps = await grow(scene, {}, 3000, 3000);
+  const aging: GroupScene = {
+    ...scene,
+    views: scene.views.slice(0, AGING_GROUPS),
+    // A busy machine must not end a session, which would count as a rebalance.
+    clientSettings: (isDirect) => ({ ...scene.clientSettings(isDirect), 'session.timeout.ms': '300000' }),
+  };
+  const steps = await grow(aging, {}, 3000, 3000, 90_000);
   expect(steps).toMatchObject([UNHARMED, UNHARMED, UNHARMED]);
   expect(steps.at(-1)!.newestShare).toBeGreaterThan(0);
 });

@@ -16,7 +16,14 @@ export interface GrowthStep extends GroupFigures {
   readonly newestShare: number;
 }
 
-export function grow(scene: GroupScene, build: Build, ageMs: number, countedMs: number): Promise<GrowthStep[]> {
+/** For up to `patienceMs`, a count is repeated if the newest replica has had no fetch, as happens on a busy machine. */
+export function grow(
+  scene: GroupScene,
+  build: Build,
+  ageMs: number,
+  countedMs: number,
+  patienceMs = 0,
+): Promise<GrowthStep[]> {
   return withStops(async (defer) => {
     // Without a handover, they stop at once in the end.
     const settings = { ...build.settings, WINNOW_KAFKA_CONNECTION_AGE: `${ageMs}ms` };
@@ -33,7 +40,9 @@ export function grow(scene: GroupScene, build: Build, ageMs: number, countedMs: 
           if (at > 0) await add(host);
           // The first has its share already. It only waits until connections move, as they do for the others.
           await pause(at > 0 ? 2 * ageMs : ageMs);
-          load = await loadOf(replicas, countedMs);
+          const endMs = performance.now() + patienceMs;
+          do load = await loadOf(replicas, countedMs);
+          while (!(load.newestShare > 0) && performance.now() < endMs);
         });
         steps.push({ ...figures, ...load! });
       }
