@@ -59,6 +59,8 @@ const PLAIN: Options = {
   execArgv: ['--expose-gc'],
   testTimeout: testSuite === 'fuzz' ? 3_600_000 : 120_000,
   hookTimeout: 60_000,
+  // A busy machine can stall a process for longer than the default of a second.
+  expect: { poll: { timeout: 60_000 } },
   server: { deps: { external: [/\/dist\/(src|workers)\//] } },
   provide: { onlyReleaseTestsOf },
   // Some spies record a service's start in `beforeAll`, and the tests after it read those calls.

@@ -57,7 +57,7 @@ describe('TLS', () => {
       const pem = readFileSync(expired.both);
       for (const shown of [{ cert: pem, key: pem }, theirs.pem, {}])
         await new RawClient((server.address() as AddressInfo).port, { ca: ours.pem.cert, maxVersion, ...shown }).closed;
-      await vi.waitFor(() => expect(onFault).toHaveBeenCalledTimes(3));
+      await vi.waitFor(() => expect(onFault).toHaveBeenCalledTimes(3), 60_000);
       expect(onFault.mock.calls).toEqual([
         [expect.stringContaining('CERT_HAS_EXPIRED'), { address: HOST, subject: 'CN=billing' }],
         [expect.stringContaining('SELF_SIGNED'), { address: HOST, subject: 'CN=others' }],

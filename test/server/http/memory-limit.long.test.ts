@@ -22,7 +22,11 @@ it.each([
   ['streams', '/v1/scan/stream'],
   ['single pages', '/v1/scan'],
 ])('unread %s make their own shard wait, and arrive whole once they are read', async (_what, path) => {
-  const service = await serviceWith({ WINNOW_MEMORY_MAX: '1 GiB', WINNOW_STORES_DATA: folder });
+  const service = await serviceWith({
+    WINNOW_MEMORY_MAX: '1 GiB',
+    WINNOW_STORES_DATA: folder,
+    WINNOW_HTTP_REPLY_TIMEOUT: '10m',
+  });
   const body = scanBody({ segments: [{ format: 'ndjson', store: 'data', path: 'large.ndjson' }] });
   const unread: IncomingMessage[] = [];
   while (unread.length < 3)

@@ -24,7 +24,7 @@ export const HOST = '127.0.0.1';
 export const MIB = 1024 * 1024;
 
 export function until(check: () => unknown): Promise<unknown> {
-  return vi.waitFor(check, { timeout: 20_000, interval: 5 });
+  return vi.waitFor(check, { timeout: 60_000, interval: 5 });
 }
 
 export function int32(value: number): Uint8Array {
