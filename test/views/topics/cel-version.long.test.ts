@@ -11,8 +11,9 @@ import { openLocalGuard } from '../../../src/guard/guard.js';
 import { backupCatalog, restoreCatalog } from '../../../src/server/catalog/backup.js';
 import { type CatalogLocation, openDatabase } from '../../../src/server/catalog/open-catalog.js';
 import { runHere } from '../../cli/run-here.js';
-import { testDatabases } from '../../support/catalog/databases.js';
+import { type TestDatabase, testDatabases } from '../../support/catalog/databases.js';
 import { type Ended, winnow } from '../../support/command.js';
+import { testSize } from '../../support/fuzz-mode.js';
 import { serviceWith } from '../../support/http-service.js';
 import { newFolder, removeFolders } from '../../support/scan/column-store.js';
 import { Consumer } from '../proxy/view-logs/consumer.js';
@@ -81,13 +82,17 @@ class Service extends Replica {
   }
 }
 
-describe.each(testDatabases())('on %s', (_, databases) => {
-  async function upgraded(more: Record<string, string> = {}): Promise<Service> {
-    const before = await Service.start(databases.createPlace());
-    await before.saveAll();
-    return before.upgraded(more);
-  }
+async function upgradedOn(databases: TestDatabase, more: Record<string, string> = {}): Promise<Service> {
+  const before = await Service.start(databases.createPlace());
+  await before.saveAll();
+  return before.upgraded(more);
+}
 
+const DATABASES = testDatabases();
+/** The tests of how a version is stored cover PostgreSQL in CI. The others are repeated on it only at full size. */
+const FOR_RULES = DATABASES.filter(([name]) => name === 'SQLite' || testSize !== 'quick');
+
+describe.each(DATABASES)('the stored version on %s', (_, databases) => {
   it("new filters select cel-go's records", async () => {
     const service = await Service.start(databases.createPlace());
     await service.saveAll();
@@ -97,7 +102,7 @@ describe.each(testDatabases())('on %s', (_, databases) => {
   });
 
   it('old filters keep their records after the upgrade, a restore, the same PUT and the same file', async () => {
-    const service = await upgraded();
+    const service = await upgradedOn(databases);
     await service.expectVersion(1);
     const { policy_generation } = await service.winnow.view('cheap').status();
     await service.saveAll();
@@ -115,8 +120,88 @@ describe.each(testDatabases())('on %s', (_, databases) => {
     await (await Service.start(copy, service.env)).expectVersion(1);
   });
 
+  it('the API moves a filter only with replace, and the next PUT leaves it moved', async () => {
+    const service = await upgradedOn(databases);
+    for (const { name, text } of FILTERS) {
+      const [view, group] = [service.winnow.view(name), service.group(name)];
+      await expect(view.create('orders', where(text, TO_2), { private: true })).rejects.toMatchObject(CONFLICT);
+      await expect(group.filter().configure(where(text, TO_2))).rejects.toMatchObject(CONFLICT);
+      const { policy_generation } = await group.filter().configure(where(text));
+      const moved = await group.filter().configure(where(text, { ...TO_2, validate: 'all' }), { replace: true });
+      expect(moved).toMatchObject({ binding: { revision: 2 }, policy_generation: policy_generation + 1 });
+      await expect(group.filter().rebind(moved.binding!.filter_id, 1)).rejects.toMatchObject(CONFLICT);
+      expect(await view.change(where(text, TO_2), WIDEN)).toMatchObject({
+        binding: { revision: 2 },
+        warnings: expect.arrayContaining([expect.objectContaining({ reason: 'shows_more' })]),
+      });
+    }
+    await service.saveAll();
+    await service.expectVersion(2);
+  });
+
+  it('a view that is created again keeps the version of the deleted one', async () => {
+    const before = await upgradedOn(databases);
+    await before.winnow.view('cheap').delete();
+    const service = await before.upgraded({ WINNOW_VIEWS_STRICT: 'true' });
+    const create = (more?: object, widen = false) =>
+      service.winnow.view('cheap').create('orders', where('discount < 5', more), { private: true, widen });
+    await expect(create(TO_2)).rejects.toThrow('may show more than before it was deleted');
+    for (const [more, offsets] of [
+      [{}, [0]],
+      [TO_2, [0, 1, 3]],
+      [{}, [0, 1, 3]],
+    ]) {
+      await create(more, more === TO_2);
+      expect(await service.offsetsOfView('cheap')).toEqual(offsets);
+      await service.winnow.view('cheap').delete();
+    }
+  });
+
+  it('a restore says that a view of another version may show more', async () => {
+    const service = await upgradedOn(databases);
+    const backup = join(newFolder(), 'backup.jsonl');
+    await backupCatalog(service.catalog, backup);
+    await service.winnow.view('coupon').change(where('has(coupon)', TO_2), WIDEN);
+    const { file, url } = service.catalog;
+    const target = join(newFolder(), 'restored.db');
+    const { code, error } = await runHere([
+      'catalog',
+      'restore',
+      backup,
+      '--catalog',
+      target,
+      '--strict',
+      '--replaces',
+      file + url,
+    ]);
+    expect(code).toBe(2);
+    expect(error.match(/view \S+ may show more after the restore. With cel_version \d/g)).toEqual([
+      'view coupon may show more after the restore. With cel_version 1',
+    ]);
+  });
+
+  it('a shared filter keeps its version through revisions, and apply moves it with its users', async () => {
+    const file = (line = '') =>
+      `[filters.cheap]\nfilter = 'discount < 5'\n${line}\n[views.shared]\ntopic = "orders"\nsaved = "cheap"`;
+    const before = await Service.start(databases.createPlace());
+    await before.apply(file());
+    const operationId = '77';
+    await before.winnow.filters.revise(1, 1, where('discount < 5'), { operationId });
+    const service = await before.upgraded();
+    const kept = { cel_version: 1 };
+    expect(await service.winnow.operation(operationId)).toMatchObject({ result: kept });
+    expect(await service.winnow.filters.revise(1, 2, where('discount<5'))).toMatchObject(kept);
+    expect(await service.apply(file())).toBe('No changes.\n');
+    expect(await service.offsetsOfView('shared')).toEqual([0]);
+    await service.apply(file('cel_version = 2'));
+    expect(await service.offsetsOfView('shared')).toEqual([0, 1, 3]);
+    expect(await service.apply(file())).toBe('No changes.\n');
+  });
+});
+
+describe.each(FOR_RULES)('the rules of versions on %s', (_, databases) => {
   it('views with one text and both versions share a fetch, and each gets its own records', async () => {
-    const service = await upgraded({ WINNOW_KAFKA_FETCH_ONCE: 'true' });
+    const service = await upgradedOn(databases, { WINNOW_KAFKA_FETCH_ONCE: 'true' });
     for (const { name, text } of FILTERS) await service.winnow.view(`${name}-2`).create('orders', where(text));
     const positions = Object.fromEntries(FILTERS.flatMap(({ name }) => [name, `${name}-2`].map((view) => [view, 0])));
     const consumer = await Consumer.open((await service.winnow.view('cheap').status()).address!, positions, {});
@@ -125,14 +210,14 @@ describe.each(testDatabases())('on %s', (_, databases) => {
   });
 
   it('an export gives another catalog the same records', async () => {
-    const exported = await (await upgraded()).done('export');
+    const exported = await (await upgradedOn(databases)).done('export');
     const other = await Service.start(databases.createPlace());
     await other.apply(exported);
     await other.expectVersion(1);
   });
 
   it('a change of only options keeps the version, and another text gets version 2', async () => {
-    const service = await upgraded();
+    const service = await upgradedOn(databases);
     const [view, group] = [service.winnow.view('cheap'), service.group('cheap').filter()];
     await view.change(where('discount < 5', { keep: ['*'], hide: ['coupon'] }));
     await service.done('view', 'change', 'cheap', '--validate', 'all', '--byte-rate', '5MiB', '--yes');
@@ -159,27 +244,8 @@ describe.each(testDatabases())('on %s', (_, databases) => {
     expect(await service.offsetsOfGroup('cheap')).toEqual([0, 1, 3]);
   });
 
-  it('the API moves a filter only with replace, and the next PUT leaves it moved', async () => {
-    const service = await upgraded();
-    for (const { name, text } of FILTERS) {
-      const [view, group] = [service.winnow.view(name), service.group(name)];
-      await expect(view.create('orders', where(text, TO_2), { private: true })).rejects.toMatchObject(CONFLICT);
-      await expect(group.filter().configure(where(text, TO_2))).rejects.toMatchObject(CONFLICT);
-      const { policy_generation } = await group.filter().configure(where(text));
-      const moved = await group.filter().configure(where(text, { ...TO_2, validate: 'all' }), { replace: true });
-      expect(moved).toMatchObject({ binding: { revision: 2 }, policy_generation: policy_generation + 1 });
-      await expect(group.filter().rebind(moved.binding!.filter_id, 1)).rejects.toMatchObject(CONFLICT);
-      expect(await view.change(where(text, TO_2), WIDEN)).toMatchObject({
-        binding: { revision: 2 },
-        warnings: expect.arrayContaining([expect.objectContaining({ reason: 'shows_more' })]),
-      });
-    }
-    await service.saveAll();
-    await service.expectVersion(2);
-  });
-
   it('apply moves filters, and moves them back', async () => {
-    const service = await upgraded();
+    const service = await upgradedOn(databases);
     expect(await service.apply(fileOf('cel_version = 2'), '--widen')).toContain('  - cel_version = 1');
     await service.expectVersion(2);
     for (const line of ['cel_version = 2', '']) expect(await service.apply(fileOf(line))).toBe('No changes.\n');
@@ -190,7 +256,7 @@ describe.each(testDatabases())('on %s', (_, databases) => {
   it.each([[[]], [['--keep', '*', '--hide', 'coupon']]])(
     'a strict view with %j moves only with --widen, and undo moves it back and forth',
     async (flags) => {
-      const service = await upgraded({ WINNOW_VIEWS_STRICT: 'true' });
+      const service = await upgradedOn(databases, { WINNOW_VIEWS_STRICT: 'true' });
       await service.done('view', 'change', 'cheap', '--where', 'discount < 5', ...flags, '--yes');
       const steps = [
         [
@@ -213,51 +279,10 @@ describe.each(testDatabases())('on %s', (_, databases) => {
   );
 
   it('a strict view is narrowed without widen only if it keeps its version', async () => {
-    const view = (await upgraded({ WINNOW_VIEWS_STRICT: 'true' })).winnow.view('cheap');
+    const view = (await upgradedOn(databases, { WINNOW_VIEWS_STRICT: 'true' })).winnow.view('cheap');
     const narrower = 'discount < 5 && org == "a"';
     await expect(view.change(where(narrower))).rejects.toThrow('To keep that version, give cel_version 1.');
     expect(await view.change(where(narrower, { cel_version: 1 }))).toMatchObject({ binding: { revision: 2 } });
-  });
-
-  it('a view that is created again keeps the version of the deleted one', async () => {
-    const before = await upgraded();
-    await before.winnow.view('cheap').delete();
-    const service = await before.upgraded({ WINNOW_VIEWS_STRICT: 'true' });
-    const create = (more?: object, widen = false) =>
-      service.winnow.view('cheap').create('orders', where('discount < 5', more), { private: true, widen });
-    await expect(create(TO_2)).rejects.toThrow('may show more than before it was deleted');
-    for (const [more, offsets] of [
-      [{}, [0]],
-      [TO_2, [0, 1, 3]],
-      [{}, [0, 1, 3]],
-    ]) {
-      await create(more, more === TO_2);
-      expect(await service.offsetsOfView('cheap')).toEqual(offsets);
-      await service.winnow.view('cheap').delete();
-    }
-  });
-
-  it('a restore says that a view of another version may show more', async () => {
-    const service = await upgraded();
-    const backup = join(newFolder(), 'backup.jsonl');
-    await backupCatalog(service.catalog, backup);
-    await service.winnow.view('coupon').change(where('has(coupon)', TO_2), WIDEN);
-    const { file, url } = service.catalog;
-    const target = join(newFolder(), 'restored.db');
-    const { code, error } = await runHere([
-      'catalog',
-      'restore',
-      backup,
-      '--catalog',
-      target,
-      '--strict',
-      '--replaces',
-      file + url,
-    ]);
-    expect(code).toBe(2);
-    expect(error.match(/view \S+ may show more after the restore. With cel_version \d/g)).toEqual([
-      'view coupon may show more after the restore. With cel_version 1',
-    ]);
   });
 
   it("a new tenant gets its table's version, and the plan says so", async () => {
@@ -275,26 +300,8 @@ describe.each(testDatabases())('on %s', (_, databases) => {
     for (const view of ['of-a', 'of-b', 'of-c']) expect(await service.versionOf(view)).toBe(2);
   });
 
-  it('a shared filter keeps its version through revisions, and apply moves it with its users', async () => {
-    const file = (line = '') =>
-      `[filters.cheap]\nfilter = 'discount < 5'\n${line}\n[views.shared]\ntopic = "orders"\nsaved = "cheap"`;
-    const before = await Service.start(databases.createPlace());
-    await before.apply(file());
-    const operationId = '77';
-    await before.winnow.filters.revise(1, 1, where('discount < 5'), { operationId });
-    const service = await before.upgraded();
-    const kept = { cel_version: 1 };
-    expect(await service.winnow.operation(operationId)).toMatchObject({ result: kept });
-    expect(await service.winnow.filters.revise(1, 2, where('discount<5'))).toMatchObject(kept);
-    expect(await service.apply(file())).toBe('No changes.\n');
-    expect(await service.offsetsOfView('shared')).toEqual([0]);
-    await service.apply(file('cel_version = 2'));
-    expect(await service.offsetsOfView('shared')).toEqual([0, 1, 3]);
-    expect(await service.apply(file())).toBe('No changes.\n');
-  });
-
   it('the local guard accepts the pages of an old filter, unless it is told version 2', async () => {
-    const service = await upgraded();
+    const service = await upgradedOn(databases);
     const read = async (filter?: ReturnType<typeof where>) =>
       service.guardedOffsets('coupon', await openLocalGuard({ schemas: GUARD_SCHEMAS, ...(filter && { filter }) }));
     for (const filter of [undefined, where('has(coupon)')]) expect(await read(filter)).toEqual([0, 1, 2, 3]);
@@ -302,7 +309,7 @@ describe.each(testDatabases())('on %s', (_, databases) => {
   });
 
   it('every reply has the version beside the digest, and none has it in beside', async () => {
-    const service = await upgraded();
+    const service = await upgradedOn(databases);
     const [view, group] = [service.winnow.view('cheap'), service.group('cheap').filter()];
     const { revision } = await group.get();
     const revisions = [
@@ -319,7 +326,7 @@ describe.each(testDatabases())('on %s', (_, databases) => {
   });
 
   it('commands show, preview and compare an old filter with its version', async () => {
-    const service = await upgraded();
+    const service = await upgradedOn(databases);
     const { filter_id } = (await service.winnow.view('cheap').status()).revision!;
     expect(await service.done('view', 'show', 'cheap')).toContain('cel_version=1');
     expect(await service.done('filter', 'show', String(filter_id), '--revision', '1')).toMatch(/^cel_version +1$/m);
@@ -370,7 +377,7 @@ filter = '!stock.?b.hasValue() && discount < 5'`;
   });
 
   it('kafka check names the old filters in one short note, and its commands compare the versions', async () => {
-    const before = await upgraded();
+    const before = await upgradedOn(databases);
     await before.winnow.view('all').create('orders', where('true'));
     await before.winnow.view('faults').create('orders', { faults_of: 'cheap' });
     await before.winnow.view('other').create('orders', where('org == "a"'));
