@@ -4,6 +4,7 @@ import { cel } from '../../src/client/client.js';
 import { usualPartitions } from '../../src/search/by-key/partitioners.js';
 import { SearchStage, START_MS } from './http/search-stage.js';
 import { winnow } from '../support/command.js';
+import { fuzzSample } from '../support/fuzz-mode.js';
 import { Seeded } from '../support/random/seeded.js';
 
 const stage = new SearchStage({});
@@ -233,31 +234,37 @@ it('is refused for lines, which have no keys', async () => {
   expect(await winnow(['grep', 'true', '--key', 'a'], '{}\n')).toMatchObject({ code: 2, out: '' });
 });
 
-it.each([1, 2, 3, 4, 5, 6, 7, 8])('finds every key, however producers have placed it: seed %d', async (seed) => {
-  const random = new Seeded(seed);
-  const topic = `random-${seed}`;
-  const written = new Map<string, string[]>();
-  let count = 4 + random.below(6);
-  stage.broker.add(topic, { partitions: count });
-  const usual = (key: string) => random.pick(usualOf(key, count));
-  // The middle of a log is where no sample looks.
-  for (const phase of ['first', 'middle', 'last']) {
-    const isRoundRobin = random.chance(phase === 'middle' ? 0.6 : 0.15);
-    if (random.chance(0.2)) stage.broker.topics.get(topic)!.partitions = count += 1 + random.below(4);
-    for (let n = 0; n < 600; n++) {
-      const key = `${phase}-${random.below(200)}`;
-      written.set(key, [...(written.get(key) ?? []), write(topic, isRoundRobin ? n % count : usual(key), key, { n })]);
+it.each(fuzzSample([1, 2, 3, 4, 5, 6, 7, 8], 3))(
+  'finds every key, however producers have placed it: seed %d',
+  async (seed) => {
+    const random = new Seeded(seed);
+    const topic = `random-${seed}`;
+    const written = new Map<string, string[]>();
+    let count = 4 + random.below(6);
+    stage.broker.add(topic, { partitions: count });
+    const usual = (key: string) => random.pick(usualOf(key, count));
+    // The middle of a log is where no sample looks.
+    for (const phase of ['first', 'middle', 'last']) {
+      const isRoundRobin = random.chance(phase === 'middle' ? 0.6 : 0.15);
+      if (random.chance(0.2)) stage.broker.topics.get(topic)!.partitions = count += 1 + random.below(4);
+      for (let n = 0; n < 600; n++) {
+        const key = `${phase}-${random.below(200)}`;
+        written.set(key, [
+          ...(written.get(key) ?? []),
+          write(topic, isRoundRobin ? n % count : usual(key), key, { n }),
+        ]);
+      }
     }
-  }
-  for (let turn = 0; turn < 12; turn++) {
-    const key = random.pick([...written.keys()]);
-    const { places, isComplete } = await search({
-      ...sourceOf(topic),
-      key,
-      ...random.pick([{}, { max_examined: 200 }]),
-    });
-    expect([places.toSorted(), isComplete], key).toEqual([written.get(key)!.toSorted(), true]);
-    const latest = await search({ ...sourceOf(topic), key, latest: true });
-    expect(latest.places, key).toEqual(written.get(key)!.slice(-1));
-  }
-});
+    for (let turn = 0; turn < 12; turn++) {
+      const key = random.pick([...written.keys()]);
+      const { places, isComplete } = await search({
+        ...sourceOf(topic),
+        key,
+        ...random.pick([{}, { max_examined: 200 }]),
+      });
+      expect([places.toSorted(), isComplete], key).toEqual([written.get(key)!.toSorted(), true]);
+      const latest = await search({ ...sourceOf(topic), key, latest: true });
+      expect(latest.places, key).toEqual(written.get(key)!.slice(-1));
+    }
+  },
+);

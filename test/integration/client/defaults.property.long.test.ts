@@ -26,7 +26,7 @@ const UNTIL_MS = odd.START_MS + 500;
 const PARTITIONS = [...Array(odd.PARTITIONS).keys()];
 const SEED = fuzzSeed(126);
 const KINDS = [undefined, ...Object.keys(odd.UNREADABLE), undefined];
-const ROUNDS = Array.from({ length: Math.max(KINDS.length, fuzzScale(24, 400)) }, (_, round) => ({
+const ROUNDS = Array.from({ length: Math.max(new Set(KINDS).size, fuzzScale(24, 400)) }, (_, round) => ({
   seed: SEED + round,
   unreadable: KINDS[round % KINDS.length],
 }));

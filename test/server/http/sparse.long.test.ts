@@ -7,7 +7,7 @@ import * as Value from 'typebox/value';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Seeded } from '../../support/random/seeded.js';
 import { ScanFrameSchema } from '../../../src/api/reply-frames.js';
-import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
+import { FUZZ_SUITE, fuzzSeed, testSize } from '../../support/fuzz-mode.js';
 import { ask, framesOfText, serviceWith, stat, stopServices } from '../../support/http-service.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'winnow-sparse-'));
@@ -131,7 +131,7 @@ describe('on random filters, faults, budgets and stops', () => {
   it('a sparse reply tells the same as a full one, also beside refused filters', FUZZ_SUITE, async () => {
     const random = new Seeded(fuzzSeed(116));
     const seen = new Set();
-    for (let round = 0; round < Math.max(500, fuzzScale(10_000)); round += 1) {
+    for (let round = 0; round < (testSize === 'quick' ? 200 : 10_000); round += 1) {
       const request = randomRequest(random);
       const ids = request.filters.map(({ id }) => id);
       const filters = [...request.filters];

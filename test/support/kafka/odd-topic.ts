@@ -5,6 +5,7 @@
 import { brotliCompressSync, gzipSync } from 'node:zlib';
 import { encode as encodeCbor } from 'cbor-x';
 import { pack } from 'msgpackr';
+import { testSize } from '../fuzz-mode.js';
 import type { Seeded } from '../random/seeded.js';
 import { type KafkaRecordInput, varint } from './kafka-writer.js';
 import type { LogBroker } from './log-broker.js';
@@ -21,6 +22,8 @@ export const AVRO_SCHEMA = JSON.stringify({
 /** Each partition gets so many records that a late one lies thousands of records behind its time. */
 const BATCHES = 300;
 const BATCH_RECORDS = 60;
+/** The large ones cost more than all other records together. Even the smaller share gives each kind about twice. */
+const ODD_SHARE = testSize === 'quick' ? 0.0008 : 0.002;
 
 export interface Order {
   readonly partition: number;
@@ -78,7 +81,7 @@ export function writeOddTopic(broker: LogBroker, topic: string, random: Seeded, 
     const records = Array.from({ length: BATCH_RECORDS }, (_, at) => {
       const n = batch * BATCH_RECORDS + at;
       const isGap = batch === gapAt && at === BATCH_RECORDS / 2;
-      const [isOdd, isLate] = [random.chance(0.002), random.chance(0.002)];
+      const [isOdd, isLate] = [random.chance(ODD_SHARE), random.chance(0.002)];
       const isOpen = isGap || random.chance(isOdd || isLate || batch > BATCHES - 5 ? 0.6 : 0.002);
       // No two records have the same time.
       const timeMs = isLate ? START_MS - 1 - n : START_MS + n;
@@ -95,6 +98,7 @@ export function writeOddTopic(broker: LogBroker, topic: string, random: Seeded, 
   }
   for (const [partition, producers] of open.entries())
     for (const producer of producers.keys()) end(partition, producer);
+  if (odd < READABLE.length) throw new Error(`This seed gives only ${odd} of the odd kinds of records.`);
   return committed.sort((a, b) => a.partition - b.partition || a.offset - b.offset);
 }
 
