@@ -43,7 +43,8 @@ it.each(['-Hn n==1', '-Hc n==1', '-l n==1', '-H -m1 n>0'])(
   '%s prints what each file gives alone, in order',
   (words) => {
     // The last files keep the hints of an empty result away.
-    const alone = names.map((name) => shown(words, [name, 'k.gz']).slice(0, -shown(words, ['k.gz']).length));
+    const ofLast = shown(words, ['k.gz']);
+    const alone = names.map((name) => shown(words, [name, 'k.gz']).slice(0, -ofLast.length));
     expect(shown(words, names)).toBe(alone.join(''));
   },
 );

@@ -8,6 +8,7 @@ import { WindowScans } from '../../src/search/windows/window-scans.js';
 import type { SearchFrame } from '../../src/api/browse/search.js';
 import { type Base, LOGIN, Stage } from '../views/proxy/view-logs/stage.js';
 import { winnow } from '../support/command.js';
+import { testSize } from '../support/fuzz-mode.js';
 import { ask, serviceWith, type TestService } from '../support/http-service.js';
 import { MockRegistry } from '../support/mock-registry.js';
 import { ANY_MISTAKE } from '../support/overrule.js';
@@ -140,8 +141,8 @@ it.each(['oldest', 'newest'])(
   async (order) => {
     const base = stage.base(1);
     const packed = gzipSync(JSON.stringify({ kind: 'b', padding: 'x'.repeat(1_000_000) }));
-    base.log().append(Array.from({ length: 100 }, () => packed));
     const view = await new Named(base).put({ private: true, ...OF_KIND_A });
+    base.log().append(Array.from({ length: 100 }, () => packed));
     const { end } = await view.search({ order, deadline_ms: 1 });
     expect(end.stop).toBe('deadline');
     expect(end.share_read).toBeGreaterThan(0);
@@ -215,13 +216,13 @@ describe('a view', () => {
 
   it.each(['oldest', 'newest'])('reads batches with more matches or faults than a chunk holds: %s', async (order) => {
     const view = await published('');
-    const codec = [1, gzipSync] as const;
+    const [codec, faults] = [[1, gzipSync], testSize === 'quick' ? 4200 : 9000] as const;
     view.base.log().append(Array(60).fill(JSON.stringify({ kind: 'a', text: '-'.repeat(100_000) })), { codec });
-    view.base.log().append(Array(9000).fill('{'), { codec });
+    view.base.log().append(Array(faults).fill('{'), { codec });
     view.base.log().append(Array(6000).fill('{}'), { codec });
     const { offsets, problems, end } = await view.search({ order, max_value_bytes: 100 });
-    expect([new Set(offsets).size, new Set(problems.map(({ offset }) => offset)).size]).toEqual([60, 9000]);
-    expect(end).toMatchObject({ is_complete: true, totals: { matched: 60, broken: 9000 } });
+    expect([new Set(offsets).size, new Set(problems.map(({ offset }) => offset)).size]).toEqual([60, faults]);
+    expect(end).toMatchObject({ is_complete: true, totals: { matched: 60, broken: faults } });
   });
 
   it('follows the isolation, and begins where retention has left the base', async () => {

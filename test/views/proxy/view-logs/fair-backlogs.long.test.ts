@@ -4,7 +4,7 @@ import { until } from '../relay/stage.js';
 import type { Consumer } from './consumer.js';
 import { type Base, SLEEPING, Stage } from './stage.js';
 
-/** Each batch is one record of 20 kB that no view keeps. */
+/** Each batch is one record of 20 kB that no view keeps. Create the views first, or their checks parse all of these. */
 function fill(base: Base, batches: number, partition = 0): void {
   for (let batch = 0; batch < batches; batch++) base.write('x', { partition, padding: 20_000 });
 }
@@ -31,22 +31,22 @@ describe('two views that are behind', () => {
 
   it('get similar shares although one has eight partitions', async () => {
     const [narrow, wide] = [stage.base(), stage.base(8)];
-    const [view, crowd] = [await wide.view('a'), [] as Consumer[]];
+    const [view, lone, crowd] = [await wide.view('a'), await narrow.view('b'), [] as Consumer[]];
     fill(narrow, 400);
     for (let partition = 0; partition < 8; partition++) {
       fill(wide, 200, partition);
       crowd.push(await stage.open({ [`${view}/${partition}`]: 0 }));
     }
-    expect(await race(await stage.open({ [await narrow.view('b')]: 0 }), crowd)).toBeLessThan(2.5);
+    expect(await race(await stage.open({ [lone]: 0 }), crowd)).toBeLessThan(2.5);
     for (const { place } of crowd) expect(place.offset).toBeGreaterThan(0);
   });
 
   it('get similar shares of a partition although one has six consumers', async () => {
     const base = stage.base();
-    const [view, crowd] = [await base.view('a'), [] as Consumer[]];
+    const [view, lone, crowd] = [await base.view('a'), await base.view('b'), [] as Consumer[]];
     fill(base, 2400);
     for (let at = 0; at < 6; at++) crowd.push(await stage.open({ [view]: 250 * at }));
-    expect(await race(await stage.open({ [await base.view('b')]: 2000 }), crowd)).toBeLessThan(2.5);
+    expect(await race(await stage.open({ [lone]: 2000 }), crowd)).toBeLessThan(2.5);
     for (const [at, { place }] of crowd.entries()) expect(place.offset).toBeGreaterThan(250 * at);
   });
 });
@@ -56,8 +56,8 @@ describe("a view's backlog in two partitions", () => {
 
   it('moves in both, although new records keep arriving in one', async () => {
     const base = stage.base(2);
-    for (const partition of [0, 1]) fill(base, 300, partition);
     const [view, ofLive] = [await base.view('b'), await base.view('a')];
+    for (const partition of [0, 1]) fill(base, 300, partition);
     const live = await stage.open({ [`${ofLive}/1`]: 300 });
     const replay = await stage.open({ [`${view}/0`]: 0, [`${view}/1`]: 0 });
     // Each fetch of the backlog is throttled once, and a round brings a record meanwhile.

@@ -120,15 +120,19 @@ describe.each(fuzzSample(['true', 'false']))('with kafka.fetch_once %s', (fetch_
 
     it('name a way past a record that is too large once it is rewritten', async () => {
       const base = stage.base();
-      base.log().append([JSON.stringify({ kind: 'a', email: Array(500_000).fill('x') }), SOUND]);
+      // The view comes first, or its check would try the record several times.
       const reader = await readerOf(base, 'a', HIDING);
+      // Hashing is slow, so padding brings the record close to the limit.
+      const padding = '-'.repeat(15 * 2 ** 20);
+      base.log().append([JSON.stringify({ kind: 'a', padding, email: Array(50_000).fill('x') }), SOUND]);
       const advised = `view change ${reader.place.topic} --fault-policy drop`;
-      let out = '';
+      // A command in this loop would take the processor from the worker that it waits for.
       await until(async () => {
         await reader.poll();
-        ({ out } = await run(`view show ${reader.place.topic}`));
-        expect(out).toContain(advised);
+        expect(await viewOf(reader).status()).toMatchObject({ last_fault: { reason: 'too_large' } });
       });
+      const { out } = await run(`view show ${reader.place.topic}`);
+      expect(out).toContain(advised);
       expect(out).not.toContain('--fault-policy pass');
       expect(await run(advised)).toMatchObject({ code: 0 });
       expect(await readTo(reader, 2)).toMatchObject([{ offset: 1 }]);
