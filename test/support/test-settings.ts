@@ -15,3 +15,9 @@ export const SETTINGS_OF_ANY_RELEASE = {
 } as const;
 
 export const TEST_SETTINGS = { ...SETTINGS_OF_ANY_RELEASE, WINNOW_KAFKA_DRIFT_INTERVAL: '0s' } as const;
+
+/**
+ * For tests that check many views, and aren't about taking turns. A check builds its programs anew for each slice, and
+ * on a busy machine that leaves a default slice time for only a few records.
+ */
+export const LONG_SLICES = { WINNOW_SLICE_TIME_MAX: '1s' } as const;

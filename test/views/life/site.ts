@@ -12,6 +12,7 @@ import { PROCESS_CLOCK, WALL_CLOCK } from '../../../src/core/clock.js';
 import { DriftWatch } from '../../../src/views/drift/drift-watch.js';
 import { ask, serviceWith, stopServices, type TestService } from '../../support/http-service.js';
 import type { Cluster } from './cluster.js';
+import { LONG_SLICES } from '../../support/test-settings.js';
 
 export interface Outcome {
   readonly code: number;
@@ -47,6 +48,7 @@ export class Site {
     await stopServices();
     this.catalog = catalog;
     this.service = await serviceWith({
+      ...LONG_SLICES,
       WINNOW_CATALOG_FILE: catalog,
       WINNOW_KAFKA_LISTEN: '127.0.0.1:0',
       WINNOW_KAFKA_BROKER: this.cluster.url,
