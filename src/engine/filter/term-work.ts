@@ -18,9 +18,6 @@ import { type Arithmetic, isNanos, isNumeric } from './term-values.js';
 import type { Term } from './term.js';
 import { isContainer, shownAs, textInBytes } from './typed-values.js';
 
-/** Counts `work` toward a condition's limit, and takes `charge` from the filter's budget. Throws if either is used up. */
-export type Spend = (work: number, charge: number) => void;
-
 /** The work that a term costs before it is evaluated. */
 export function callWork(term: Term): number {
   if (term.term === 'matches_computed') return REFERENCE_CALL_WORK;

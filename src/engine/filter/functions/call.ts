@@ -2,10 +2,9 @@
 import { plainOf, Typed } from '../../codec/value.js';
 import { nanosOf } from '../term-times.js';
 import { isNanos } from '../term-values.js';
-import type { Spend } from '../term-work.js';
 import { isContainer, meantOf, type TermValue } from '../typed-values.js';
 import type { Callee, Overload, Parameter, Result, Signature } from './declaration.js';
-import { takeSurcharge } from './surcharge.js';
+import { type Spend, takeSurcharge } from './surcharge.js';
 
 /** One call site of a function in a filter. */
 export interface Call {

@@ -3,6 +3,9 @@
  * gets. `applyCall` collects the sum. A fast body must spend the same.
  */
 
+/** Counts `work` toward a condition's limit, and takes `charge` from the filter's budget. Throws if either is used up. */
+export type Spend = (work: number, charge: number) => void;
+
 let sum = 0;
 
 export function addSurcharge(charge: number): void {

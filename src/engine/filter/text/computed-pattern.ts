@@ -13,7 +13,7 @@ import {
 import { PATTERN_BYTES_MAX, REGEX_PROGRAM_BYTES_MAX } from '../../../core/limits/limits.js';
 import { Fault, TOO_LARGE } from '../../../core/record/verdict.js';
 import { refuseIn } from '../../../core/text-place.js';
-import type { Spend } from '../term-work.js';
+import type { Spend } from '../functions/surcharge.js';
 import type { WorkBudget } from '../work-budget.js';
 import { flaggedProgramBytes, mayIgnoreCase, regexSteps } from './pattern-size.js';
 import { fromRe2 } from './re2.js';

@@ -13,7 +13,8 @@ import { SLOT_STRING, SLOT_STRING_ESCAPED, SLOT_TYPED } from '../../../../core/r
 import { ValueTape } from '../../../../core/record/value-tape.js';
 import { Fault, TOO_LARGE } from '../../../../core/record/verdict.js';
 import { EQUAL } from '../../compare.js';
-import { resultCharge, type Spend, visitCharge } from '../../term-work.js';
+import type { Spend } from '../../functions/surcharge.js';
+import { resultCharge, visitCharge } from '../../term-work.js';
 import type { WorkBudget } from '../../work-budget.js';
 import type { ComputedPatterns } from '../../text/computed-pattern.js';
 import { EmbeddedJson } from './embedded-json.js';
