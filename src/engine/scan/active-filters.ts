@@ -9,7 +9,11 @@
  * Budgets work the same way. When a filter becomes active, its budget is converted to a value of the totals, and only
  * the nearest such value is checked per record.
  *
+ * A slice costs nothing for such filters either. They share a row of the `ProgressTable`, and this class works on rows.
+ *
  * Invariants:
+ * - A filter leaves the shared row before it gets a pager or leaves a record out.
+ * - Filters that stop together close their pages in the order of the request.
  * - A filter is waiting, active or stopped.
  * - A filter's row in the `ProgressTable` is settled (brought up to date) before any call to its `FilterPager`.
  * - Nothing is allocated for a record that no filter delivers.
@@ -17,13 +21,13 @@
 import { OVERHEAD_PER_RECORD } from '../../core/limits/page-limits.js';
 import type { FrameTable } from '../../core/kernel.js';
 import { type Outcome, type Reason, REASON_NAMES } from '../../core/record/verdict.js';
-import type { Program } from '../filter/compiled/program.js';
 import type { Frame } from '../segment/frame.js';
 import type { ChunkWanted } from '../source/log-chunk.js';
 import type { CompiledFilterEntry } from './compile/compile.js';
 import { addTo } from './counters.js';
 import { type Ending, FilterPager, type FrameLocation, type SliceContext, type Taken } from './pages/filter-pager.js';
-import { REJECTED_COUNT, type ProgressTable } from './progress-table.js';
+import type { ProgramActivity } from './program-activity.js';
+import { FIRST_ROW, type ProgressTable, REJECTED_COUNT, type Row } from './progress-table.js';
 import type { FilterChange, OpenPageState } from './task.js';
 import { WaitingFilters } from './waiting-filters.js';
 
@@ -47,54 +51,73 @@ const LAST_TIMESTAMP = 10;
 const UNVALIDATED = 11;
 const CELLS = 12;
 
+/** What a slice knows about a row, beside the row's cells. */
+class RowState {
+  readonly row: Row;
+  isActive = false;
+  /** The totals up to which the row is settled, and the totals at which its budgets run out. */
+  settledRecords = 0;
+  settledBytes = 0;
+  settledUnvalidated = 0;
+  lastRecords = 0;
+  lastBytes = 0;
+  /** The records that it examined in earlier slices. */
+  readonly examinedBefore: number;
+  pager: FilterPager | undefined;
+  /** The page that the previous slice left open, until a pager takes it over. */
+  page: OpenPageState | undefined;
+
+  constructor(row: Row, examinedBefore: number) {
+    this.row = row;
+    this.examinedBefore = examinedBefore;
+  }
+
+  /** Returns the state of a row that was copied from this one, which is shared and so has no page. */
+  copyFor(row: Row): RowState {
+    const copy = new RowState(row, this.examinedBefore);
+    copy.isActive = this.isActive;
+    copy.settledRecords = this.settledRecords;
+    copy.settledBytes = this.settledBytes;
+    copy.settledUnvalidated = this.settledUnvalidated;
+    copy.lastRecords = this.lastRecords;
+    copy.lastBytes = this.lastBytes;
+    return copy;
+  }
+}
+
 export class ActiveFilters {
   /** The number of active filters. */
   activeCount = 0;
   private runningCount = 0;
   private readonly entries: readonly CompiledFilterEntry[];
   private readonly context: SliceContext;
-  private readonly program: Program;
+  private readonly activity: ProgramActivity;
+  /** True if the program has yet to learn which filters are active. It is told only before it gets a record. */
+  private isProgramStale = true;
   private readonly table: ProgressTable;
-  private readonly pages: Map<number, OpenPageState>;
-  private readonly pagers: (FilterPager | undefined)[];
+  /** By row. */
+  private readonly states: RowState[] = [];
   private readonly pass = new Float64Array(CELLS);
-  /** 1 for each active filter, else 0. */
-  readonly isActive: Uint8Array;
-  /** Per filter: the totals up to which it is settled, and the totals at which its budgets run out. */
-  private readonly settledRecords: Float64Array;
-  private readonly settledBytes: Float64Array;
-  private readonly settledUnvalidated: Float64Array;
-  private readonly lastRecords: Float64Array;
-  private readonly lastBytes: Float64Array;
   readonly waiting: WaitingFilters;
 
   /** `pages` are the reply pages that the previous slice left open. */
   constructor(
     entries: readonly CompiledFilterEntry[],
     context: SliceContext,
-    program: Program,
+    activity: ProgramActivity,
     table: ProgressTable,
     pages: readonly OpenPageState[],
   ) {
     this.entries = entries;
     this.context = context;
-    this.program = program;
+    this.activity = activity;
     this.table = table;
-    this.pages = new Map(pages.map((page) => [page.filter, page]));
-    const { count } = table;
-    this.pagers = entries.map(() => undefined);
-    this.isActive = new Uint8Array(count);
-    this.settledRecords = new Float64Array(count);
-    this.settledBytes = new Float64Array(count);
-    this.settledUnvalidated = new Float64Array(count);
-    this.lastRecords = new Float64Array(count);
-    this.lastBytes = new Float64Array(count);
-    for (let filter = 0; filter < count; filter++) {
-      // Programs are reused, so clear what the previous scan left active.
-      program.setActive(filter, false);
-      if (table.isRunning(filter)) this.runningCount += 1;
+    for (let row = FIRST_ROW; row < table.count; row++) {
+      this.states.push(new RowState(row, table.examined(row)));
+      if (table.isRunning(row)) this.runningCount += table.filterCountOf(row);
     }
-    this.waiting = new WaitingFilters(table, (filter) => this.enter(filter));
+    for (const page of pages) this.states[table.rowOf(page.filter)]!.page = page;
+    this.waiting = new WaitingFilters(table, (row) => this.enter(this.states[row]!));
     this.pass[LAST_OFFSET] = -1;
     this.forgetBudgets();
   }
@@ -104,18 +127,20 @@ export class ActiveFilters {
     return this.runningCount > 0;
   }
 
+  isActive(filter: number): boolean {
+    return this.states[this.table.rowOf(filter)]!.isActive;
+  }
+
   /** Sets the start of the filters with `start: last`, now that the last visible record is known. */
   startAtLast(offset: number): void {
-    for (let filter = 0; filter < this.table.count; filter++) {
-      if (this.table.seeksLast(filter)) this.table.startAtLast(filter, offset);
-    }
+    for (const { row } of this.states) if (this.table.seeksLast(row)) this.table.startAtLast(row, offset);
   }
 
   /** Returns the lowest offset that a running filter still needs, or `otherwise` if none is running. */
   lowestWanted(otherwise: number): number {
     let lowest = otherwise;
-    for (let filter = 0; filter < this.table.count; filter++) {
-      if (this.table.isRunning(filter)) lowest = Math.min(lowest, this.table.wantsFrom(filter));
+    for (const { row } of this.states) {
+      if (this.table.isRunning(row)) lowest = Math.min(lowest, this.table.wantsFrom(row));
     }
     return lowest;
   }
@@ -125,10 +150,10 @@ export class ActiveFilters {
     const { table } = this;
     let offset = Infinity;
     let timestamp = Infinity;
-    for (let filter = 0; filter < table.count; filter++) {
-      if (!table.isRunning(filter)) continue;
-      if (from === 0 && table.waits(filter)) timestamp = Math.min(timestamp, table.waitsUntilUs(filter));
-      else offset = Math.min(offset, table.wantsFrom(filter));
+    for (const { row } of this.states) {
+      if (!table.isRunning(row)) continue;
+      if (from === 0 && table.waits(row)) timestamp = Math.min(timestamp, table.waitsUntilUs(row));
+      else offset = Math.min(offset, table.wantsFrom(row));
     }
     return { offset: Math.max(from, offset), ...(timestamp === Infinity ? {} : { timestamp }) };
   }
@@ -147,6 +172,7 @@ export class ActiveFilters {
       pass[RECORDS]! >= pass[NEAREST_RECORDS]! ||
       pass[BYTES]! + frame.frameEnd - frame.frameStart > pass[NEAREST_BYTES]!;
     if (isNear) this.stopAtBudgets(frame);
+    if (this.isProgramStale && this.activeCount > 0) this.updateProgram();
   }
 
   /**
@@ -159,6 +185,7 @@ export class ActiveFilters {
     end: number,
   ): number {
     if (this.activeCount === 0 || this.waiting.waitsForTime) return from;
+    if (this.isProgramStale) this.updateProgram();
     const { pass } = this;
     const records = pass[NEAREST_RECORDS]! - pass[RECORDS]!;
     const bytes = pass[NEAREST_BYTES]! - pass[BYTES]!;
@@ -175,14 +202,15 @@ export class ActiveFilters {
 
   /** Hands a match or a fault on the current record to the filter's pager. */
   take(filter: number, outcome: Outcome, bytes: Uint8Array, frame: Frame, location: FrameLocation): Taken {
-    this.settle(filter);
-    const pager = this.pager(filter);
+    const state = this.ownState(filter);
+    this.settle(state);
+    const pager = this.pager(state);
     const taken = pager.take(outcome, bytes, frame, location);
     if (!pager.isRunning) {
-      this.leave(filter);
+      this.leave(state);
     } else if (taken === 'taken') {
-      this.settledRecords[filter] = this.pass[RECORDS]! + 1;
-      this.settledBytes[filter] = this.pass[BYTES]! + frame.frameEnd - frame.frameStart;
+      state.settledRecords = this.pass[RECORDS]! + 1;
+      state.settledBytes = this.pass[BYTES]! + frame.frameEnd - frame.frameStart;
     }
     return taken;
   }
@@ -190,7 +218,7 @@ export class ActiveFilters {
   /** Notes that a filter rejects the current record for a reason, such as another codec. `passed` still counts it. */
   leaveOut(filter: number, reason: Reason, offset: number): void {
     this.context.sparse?.noteLeftOut(filter, offset, reason);
-    this.table.leaveOut(filter, reason);
+    this.table.leaveOut(this.ownState(filter).row, reason);
     addTo(this.context.counters.leftOut, REASON_NAMES[reason], 1);
   }
 
@@ -233,39 +261,39 @@ export class ActiveFilters {
 
   /** Deactivates a filter that has no verdict on the current record when the slice ends. */
   leaveUnjudged(filter: number): void {
-    this.settle(filter);
-    this.remove(filter);
+    const state = this.ownState(filter);
+    this.settle(state);
+    this.remove(state);
   }
 
   /** Stops every running filter. */
   stopAll(ending: Ending): void {
+    this.isProgramStale = true;
     if (ending.stop === 'end_of_visible' && !ending.torn_bytes && !this.context.heldBack) this.stopWithoutPages();
-    for (let filter = 0; filter < this.table.count; filter++) {
-      if (this.table.isRunning(filter)) this.stop(filter, ending);
-    }
+    if (!this.isRunning) return;
+    for (const state of this.ownStatesWhere(({ row }) => this.table.isRunning(row))) this.stop(state, ending);
   }
 
   /** Stops the filters that would examine the current record. Those that start later go on waiting. */
   stopActive(ending: Ending): void {
-    for (let filter = 0; filter < this.table.count; filter++) if (this.isActive[filter]) this.stop(filter, ending);
+    for (const state of this.ownStatesWhere(({ isActive }) => isActive)) this.stop(state, ending);
   }
 
   /** Stops every running filter because the scan can't go on. One that examined nothing ends without a page. */
   breakOff(ending: Ending): void {
-    for (let filter = 0; filter < this.table.count; filter++) {
-      if (!this.table.isRunning(filter)) continue;
-      if (this.hasExamined(filter)) {
-        this.stop(filter, ending);
+    for (const state of this.ownStatesWhere(({ row }) => this.table.isRunning(row))) {
+      if (this.hasExamined(state)) {
+        this.stop(state, ending);
       } else {
-        this.pager(filter).abandon(ending);
-        this.leave(filter);
+        this.pager(state).abandon(ending);
+        this.leave(state);
       }
     }
   }
 
   /** True once some filter examined a record in this response. */
   get someHasExamined(): boolean {
-    return this.some((filter) => this.hasExamined(filter));
+    return this.states.some((state) => this.hasExamined(state));
   }
 
   /** Estimates how many stored bytes the filters may still examine. Reading further ahead would be wasted. */
@@ -280,149 +308,213 @@ export class ActiveFilters {
 
   /** Closes the pages that should be sent early: those with a first match, and all of them if too much is buffered. */
   flush(bufferedBytesMax: number): void {
+    const { table } = this;
     this.settleAll();
-    if (this.holdsFirstMatch) for (const pager of this.pagers) if (pager?.holdsFirstMatch === true) pager.flush();
+    if (this.holdsFirstMatch) this.flushWhere(({ pager }) => pager?.holdsFirstMatch === true);
     if (this.bufferedBytes < bufferedBytesMax) return;
-    for (let filter = 0; filter < this.table.count; filter++) {
-      if (this.table.isRunning(filter) && this.table.pageDelivered(filter) > 0) this.pager(filter).flush();
-    }
+    this.flushWhere(({ row }) => table.isRunning(row) && table.pageDelivered(row) > 0);
   }
 
   /** For a counting scan: closes each open page that holds at least `runsMax` runs of counts. */
   flushRuns(runsMax: number): void {
     this.settleAll();
-    for (const pager of this.pagers) if (pager !== undefined && pager.openRuns >= runsMax) pager.flush();
+    this.flushWhere(({ pager }) => pager !== undefined && pager.openRuns >= runsMax);
   }
 
   /** True if a filter's first match is in a page that is still open. Sparse scans don't send such pages early. */
   get holdsFirstMatch(): boolean {
-    return this.context.sparse === undefined && this.pagers.some((pager) => pager?.holdsFirstMatch === true);
+    return this.context.sparse === undefined && this.states.some(({ pager }) => pager?.holdsFirstMatch === true);
   }
 
   /** The total size of the open pages, in bytes. */
   get bufferedBytes(): number {
+    const { table } = this;
     let bytes = 0;
-    for (let filter = 0; filter < this.table.count; filter++) {
-      if (!this.table.isRunning(filter)) continue;
-      bytes += this.table.pageReplyBytes(filter) + OVERHEAD_PER_RECORD * this.table.pageDelivered(filter);
+    for (const { row } of this.states) {
+      if (table.isRunning(row)) bytes += table.pageReplyBytes(row) + OVERHEAD_PER_RECORD * table.pageDelivered(row);
     }
     return bytes;
   }
 
-  /** Brings all rows up to date. Called at the end of a slice. */
-  settleAll(): void {
-    for (let filter = 0; filter < this.table.count; filter++) if (this.isActive[filter] === 1) this.settle(filter);
+  /**
+   * Call it at the end of a slice. Brings all rows up to date, and counts the pairs of a record and a filter that the
+   * slice has examined. `codecCounts` is the number of the scan's filters by their codec.
+   */
+  finish(codecCounts: ReadonlyMap<string, number>): void {
+    this.settleAll();
+    const { table, states } = this;
+    const { examined } = this.context.counters;
+    const examinedBy = ({ row, examinedBefore }: RowState): number => table.examined(row) - examinedBefore;
+    // Count all filters like those of the shared row, and then add the difference of each row.
+    const shared = table.sharedRow === undefined ? 0 : examinedBy(states[table.sharedRow]!);
+    if (shared > 0) for (const [codec, count] of codecCounts) addTo(examined, codec, shared * count);
+    for (const state of states) {
+      const more = examinedBy(state) - shared;
+      if (more === 0) continue;
+      const { codec } = this.entries[table.filterOf(state.row)]!.lowered;
+      addTo(examined, codec, more);
+      if (examined[codec] === 0) delete examined[codec];
+    }
   }
 
   /** Returns what the slice changed about the filters, apart from their rows. */
   changes(): FilterChange[] {
-    return this.pagers.flatMap((pager) => pager?.changed() ?? []);
+    const changes: FilterChange[] = [];
+    for (const { pager } of this.states) {
+      const change = pager?.changed();
+      if (change) changes.push(change);
+    }
+    return changes;
   }
 
   /** The open pages for the next slice. This object must not be used afterwards. */
   savePages(): OpenPageState[] {
-    const untouched = [...this.pages.values()].filter(({ filter }) => this.pagers[filter] === undefined);
-    return [...untouched, ...this.pagers.flatMap((pager) => pager?.save() ?? [])];
+    return this.isRunning ? this.states.flatMap(({ pager, page }) => pager?.save() ?? page ?? []) : [];
   }
 
-  private pager(filter: number): FilterPager {
-    return (this.pagers[filter] ??= new FilterPager(
-      filter,
-      this.entries[filter]!,
+  /** Returns the state of the filter's own row. A filter of the shared row gets one first. */
+  private ownState(filter: number): RowState {
+    const { table, states } = this;
+    const state = states[table.rowOf(filter)]!;
+    if (state.row !== table.sharedRow) return state;
+    const own = state.copyFor(table.unshare(filter));
+    states.push(own);
+    return own;
+  }
+
+  /** Returns a state for each filter whose row passes the test, in the order of the filters. */
+  private ownStatesWhere(test: (state: RowState) => boolean): RowState[] {
+    const { table, states } = this;
+    if (table.sharedRow !== undefined && test(states[table.sharedRow]!)) {
+      while (table.sharedRow !== undefined) this.ownState(table.filterOf(table.sharedRow));
+    }
+    return this.statesWhere(test);
+  }
+
+  /** Returns the rows that pass the test, in the order of their filters. */
+  private statesWhere(test: (state: RowState) => boolean): RowState[] {
+    const { table } = this;
+    return this.states.filter(test).sort((a, b) => table.filterOf(a.row) - table.filterOf(b.row));
+  }
+
+  private flushWhere(test: (state: RowState) => boolean): void {
+    for (const state of this.ownStatesWhere(test)) this.pager(state).flush();
+  }
+
+  private pager(state: RowState): FilterPager {
+    if (state.pager !== undefined) return state.pager;
+    const { row, page = null } = state;
+    state.page = undefined;
+    return (state.pager = new FilterPager(
+      row,
+      this.entries[this.table.filterOf(row)]!,
       this.context,
       this.table,
-      this.pages.get(filter) ?? null,
+      page,
     ));
   }
 
-  private some(test: (filter: number) => boolean): boolean {
-    for (let filter = 0; filter < this.table.count; filter++) if (test(filter)) return true;
-    return false;
+  private hasExamined({ row, isActive, settledRecords }: RowState): boolean {
+    const rejected = isActive ? this.pass[RECORDS]! - settledRecords : 0;
+    return this.table.examined(row) + rejected > 0;
   }
 
-  private hasExamined(filter: number): boolean {
-    const rejected = this.isActive[filter] === 1 ? this.pass[RECORDS]! - this.settledRecords[filter]! : 0;
-    return this.table.examined(filter) + rejected > 0;
+  private settleAll(): void {
+    for (const state of this.states) this.settle(state);
   }
 
-  /** Adds what the filter rejected since it was settled last. */
-  private settle(filter: number): void {
-    if (this.isActive[filter] === 0) return;
+  /** Adds what the row's filters rejected since it was settled last. */
+  private settle(state: RowState): void {
+    if (!state.isActive) return;
     const { pass, table, context } = this;
-    const records = pass[RECORDS]! - this.settledRecords[filter]!;
-    if (records <= 0 && pass[LAST_OFFSET]! < table.wantsFrom(filter)) return;
-    const bytes = pass[BYTES]! - this.settledBytes[filter]!;
-    table.classify(filter, REJECTED_COUNT, records, bytes, pass[LAST_OFFSET]!);
-    table.setHint(filter, pass[LAST_SEGMENT]!, pass[LAST_POSITION]!);
+    const { row } = state;
+    const records = pass[RECORDS]! - state.settledRecords;
+    if (records <= 0 && pass[LAST_OFFSET]! < table.wantsFrom(row)) return;
+    const bytes = pass[BYTES]! - state.settledBytes;
+    table.classify(row, REJECTED_COUNT, records, bytes, pass[LAST_OFFSET]!);
+    table.setHint(row, pass[LAST_SEGMENT]!, pass[LAST_POSITION]!);
     if (records > 0) {
-      table.setStamp(filter, pass[LAST_OFFSET]!, pass[LAST_POSITION]!, pass[LAST_FINGERPRINT]!, pass[LAST_TIMESTAMP]!);
+      table.setStamp(row, pass[LAST_OFFSET]!, pass[LAST_POSITION]!, pass[LAST_FINGERPRINT]!, pass[LAST_TIMESTAMP]!);
     }
-    this.settledRecords[filter] = pass[RECORDS]!;
-    this.settledBytes[filter] = pass[BYTES]!;
+    state.settledRecords = pass[RECORDS]!;
+    state.settledBytes = pass[BYTES]!;
     const { counters } = context;
-    counters.rejected += records;
-    counters.bytesExamined += bytes;
-    const unvalidated = pass[UNVALIDATED]! - this.settledUnvalidated[filter]!;
-    this.settledUnvalidated[filter] = pass[UNVALIDATED]!;
-    table.countUnvalidated(filter, unvalidated);
-    counters.unvalidated += unvalidated;
+    const filterCount = table.filterCountOf(row);
+    counters.rejected += records * filterCount;
+    counters.bytesExamined += bytes * filterCount;
+    const unvalidated = pass[UNVALIDATED]! - state.settledUnvalidated;
+    state.settledUnvalidated = pass[UNVALIDATED]!;
+    table.countUnvalidated(row, unvalidated);
+    counters.unvalidated += unvalidated * filterCount;
   }
 
   /** At the end of a sparse scan, stops the filters that are reported in the shared summary instead of in a page. */
   private stopWithoutPages(): void {
     const { table, context } = this;
-    const { sparse, spec, frontier } = context;
+    const { sparse, spec, frontier, pageHints } = context;
     if (sparse === undefined) return;
+    for (const filter of pageHints?.keys() ?? []) this.ownState(filter);
     this.settleAll();
-    let lastOffset = -1;
-    for (let filter = 0; filter < table.count; filter++) {
-      if (table.isRunning(filter)) lastOffset = Math.max(lastOffset, table.pageLast(filter));
-    }
-    for (let filter = 0; filter < table.count; filter++) {
-      if (!table.isRunning(filter) || !sparse.mayJoinOthers(filter, table, lastOffset)) continue;
-      if (context.hasPageWarnings(filter)) continue;
-      const hasOffsets = spec.reply === 'offsets' && table.pageDelivered(filter) > 0;
-      sparse.joinOthers(filter, table, frontier, hasOffsets ? this.pager(filter).offsets() : undefined);
-      this.pagers[filter] = undefined;
-      this.pages.delete(filter);
-      table.stop(filter);
-      this.leave(filter);
+    const running = this.statesWhere(({ row }) => table.isRunning(row));
+    const lastOffset = running.reduce((last, { row }) => Math.max(last, table.pageLast(row)), -1);
+    for (const state of running) {
+      const { row } = state;
+      if (!sparse.mayJoinOthers(row, table, lastOffset) || pageHints?.has(table.filterOf(row)) === true) continue;
+      const hasOffsets = spec.reply === 'offsets' && table.pageDelivered(row) > 0;
+      sparse.joinOthers(row, table, frontier, hasOffsets ? this.pager(state).offsets() : undefined);
+      state.pager = state.page = undefined;
+      table.stop(row);
+      this.leave(state);
     }
   }
 
-  private stop(filter: number, ending: Ending): void {
-    this.settle(filter);
-    this.pager(filter).stop(ending);
-    this.leave(filter);
+  private stop(state: RowState, ending: Ending): void {
+    this.settle(state);
+    this.pager(state).stop(ending);
+    this.leave(state);
   }
 
-  /** Makes the filter active from the next record on. */
-  private enter(filter: number): void {
-    if (this.isActive[filter] === 1 || !this.table.isRunning(filter)) return;
+  /** Makes the row's filters active from the next record on. */
+  private enter(state: RowState): void {
     const { pass, table } = this;
+    const { row } = state;
+    if (state.isActive || !table.isRunning(row)) return;
     const { budgets } = this.context;
-    this.isActive[filter] = 1;
-    this.activeCount += 1;
-    this.program.setActive(filter, true);
-    this.settledRecords[filter] = pass[RECORDS]!;
-    this.settledBytes[filter] = pass[BYTES]!;
-    this.settledUnvalidated[filter] = pass[UNVALIDATED]!;
-    this.lastRecords[filter] = pass[RECORDS]! + budgets.examined - table.examined(filter);
-    this.lastBytes[filter] = pass[BYTES]! + budgets.examinedBytes - table.examinedBytes(filter);
-    this.trackBudgets(filter);
+    this.setActive(state, true);
+    state.settledRecords = pass[RECORDS]!;
+    state.settledBytes = pass[BYTES]!;
+    state.settledUnvalidated = pass[UNVALIDATED]!;
+    state.lastRecords = pass[RECORDS]! + budgets.examined - table.examined(row);
+    state.lastBytes = pass[BYTES]! + budgets.examinedBytes - table.examinedBytes(row);
+    this.trackBudgets(state);
   }
 
-  private remove(filter: number): void {
-    if (this.isActive[filter] === 0) return;
-    this.isActive[filter] = 0;
-    this.activeCount -= 1;
-    this.program.setActive(filter, false);
+  private remove(state: RowState): void {
+    if (state.isActive) this.setActive(state, false);
   }
 
-  /** Removes a filter that has stopped. */
-  private leave(filter: number): void {
-    this.runningCount -= 1;
-    this.remove(filter);
+  /** Removes a row whose filters have stopped. */
+  private leave(state: RowState): void {
+    this.runningCount -= this.table.filterCountOf(state.row);
+    this.remove(state);
+  }
+
+  private setActive(state: RowState, isActive: boolean): void {
+    const { table } = this;
+    state.isActive = isActive;
+    this.activeCount += (isActive ? 1 : -1) * table.filterCountOf(state.row);
+    if (state.row === table.sharedRow) this.isProgramStale = true;
+    if (!this.isProgramStale) this.activity.set(table.filterOf(state.row), isActive);
+  }
+
+  /** Gives all filters the state of the shared row, and then sets those that differ from it. */
+  private updateProgram(): void {
+    const { table, states, activity } = this;
+    const shared = states[table.sharedRow ?? FIRST_ROW]!;
+    activity.setAll(shared.isActive);
+    for (const { row, isActive } of states)
+      if (isActive !== shared.isActive) activity.set(table.filterOf(row), isActive);
+    this.isProgramStale = false;
   }
 
   private forgetBudgets(): void {
@@ -433,26 +525,26 @@ export class ActiveFilters {
     pass[FARTHEST_BYTES] = -Infinity;
   }
 
-  private trackBudgets(filter: number): void {
+  private trackBudgets({ lastRecords, lastBytes }: RowState): void {
     const { pass } = this;
-    pass[NEAREST_RECORDS] = Math.min(pass[NEAREST_RECORDS]!, this.lastRecords[filter]!);
-    pass[NEAREST_BYTES] = Math.min(pass[NEAREST_BYTES]!, this.lastBytes[filter]!);
-    pass[FARTHEST_RECORDS] = Math.max(pass[FARTHEST_RECORDS]!, this.lastRecords[filter]!);
-    pass[FARTHEST_BYTES] = Math.max(pass[FARTHEST_BYTES]!, this.lastBytes[filter]!);
+    pass[NEAREST_RECORDS] = Math.min(pass[NEAREST_RECORDS]!, lastRecords);
+    pass[NEAREST_BYTES] = Math.min(pass[NEAREST_BYTES]!, lastBytes);
+    pass[FARTHEST_RECORDS] = Math.max(pass[FARTHEST_RECORDS]!, lastRecords);
+    pass[FARTHEST_BYTES] = Math.max(pass[FARTHEST_BYTES]!, lastBytes);
   }
 
   /** Stops the filters that may not examine one more record of this size, and tracks the budgets of the others. */
   private stopAtBudgets(frame: Frame): void {
     const { pass } = this;
     const bytesAfter = pass[BYTES]! + frame.frameEnd - frame.frameStart;
-    this.forgetBudgets();
-    for (let filter = 0; filter < this.table.count; filter++) {
-      if (this.isActive[filter] === 0) continue;
-      // The first record of a response is always examined.
-      if (!this.hasExamined(filter)) this.trackBudgets(filter);
-      else if (pass[RECORDS]! >= this.lastRecords[filter]!) this.stop(filter, { stop: 'budget', budget: 'examined' });
-      else if (bytesAfter > this.lastBytes[filter]!) this.stop(filter, { stop: 'budget', budget: 'examined_bytes' });
-      else this.trackBudgets(filter);
+    const hasNoRecordsLeft = ({ lastRecords }: RowState): boolean => pass[RECORDS]! >= lastRecords;
+    // The first record of a response is always examined.
+    const mustStop = (state: RowState): boolean =>
+      state.isActive && this.hasExamined(state) && (hasNoRecordsLeft(state) || bytesAfter > state.lastBytes);
+    for (const state of this.ownStatesWhere(mustStop)) {
+      this.stop(state, { stop: 'budget', budget: hasNoRecordsLeft(state) ? 'examined' : 'examined_bytes' });
     }
+    this.forgetBudgets();
+    for (const state of this.states) if (state.isActive) this.trackBudgets(state);
   }
 }

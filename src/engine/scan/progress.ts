@@ -5,7 +5,7 @@
  * A slice reports only the filters that it changed. The counts are read from the progress table on demand, because a
  * scan may have thousands of filters and most slices produce no frame.
  */
-import { MATCHED, ProgressTable } from './progress-table.js';
+import { FIRST_ROW, MATCHED, ProgressTable } from './progress-table.js';
 import type { FilterProgress, ScanState } from './task.js';
 
 export class ScanProgress {
@@ -31,25 +31,28 @@ export class ScanProgress {
 
   /** The filters that have an entry, in the request's order, as of the last slice that was applied. */
   all(): readonly FilterProgress[] {
+    const table = new ProgressTable(this.cells);
     return [...this.entries.keys()]
       .toSorted((a, b) => a - b)
-      .map((filter) => this.withCounts(filter, this.entryOf(filter)));
+      .map((filter) => withCounts(table, filter, this.entryOf(filter)));
   }
 
   /** The filters that have a match so far, with or without an entry. */
   withMatches(): readonly FilterProgress[] {
     const table = new ProgressTable(this.cells);
-    return this.ids.flatMap((id, filter) =>
-      table.responseCount(filter, MATCHED) > 0 ? this.withCounts(filter, newEntry(id)) : [],
-    );
+    const filters: number[] = [];
+    for (let row = FIRST_ROW; row < table.count; row++) {
+      if (table.responseCount(row, MATCHED) > 0) filters.push(table.filterOf(row));
+    }
+    return filters.sort((a, b) => a - b).map((filter) => withCounts(table, filter, newEntry(this.ids[filter]!)));
   }
 
   /** The filters that have not stopped, each with the offset that it has reached. */
   running(): readonly FilterProgress[] {
     const table = new ProgressTable(this.cells);
     return this.ids.flatMap((id, filter) =>
-      table.count === 0 || table.isRunning(filter)
-        ? this.withCounts(filter, this.entries.get(filter) ?? newEntry(id))
+      table.count === 0 || table.isRunning(table.rowOf(filter))
+        ? withCounts(table, filter, this.entries.get(filter) ?? newEntry(id))
         : [],
     );
   }
@@ -59,15 +62,15 @@ export class ScanProgress {
     if (entry === undefined) this.entries.set(filter, (entry = newEntry(this.ids[filter]!)));
     return entry;
   }
+}
 
-  private withCounts(filter: number, entry: FilterProgress): FilterProgress {
-    if (this.cells.length === 0) return entry;
-    const table = new ProgressTable(this.cells);
-    entry.totals = table.totals(filter);
-    const reached = table.reached(filter);
-    if (reached >= 0) entry.reached_offset = reached;
-    return entry;
-  }
+function withCounts(table: ProgressTable, filter: number, entry: FilterProgress): FilterProgress {
+  if (table.count === 0) return entry;
+  const row = table.rowOf(filter);
+  entry.totals = table.totals(row);
+  const reached = table.reached(row);
+  if (reached >= 0) entry.reached_offset = reached;
+  return entry;
 }
 
 function newEntry(id: string): FilterProgress {

@@ -144,7 +144,7 @@ export class RecordLoop {
       const { payloadStart, payloadEnd, headersStart, headersEnd, marks } = frame;
       program.begin(bytes, payloadStart, payloadEnd, headersStart, headersEnd, marks, frame);
       const { candidates } = program;
-      const count = only === ANY_FILTER ? program.select() : activeFilters.isActive[only]!;
+      const count = only === ANY_FILTER ? program.select() : Number(activeFilters.isActive(only));
       if (only === ANY_FILTER && program.ruledOut > 0) context.counters.skippedByPrefilter += taking;
       else context.counters.skippedByIndex += taking - count;
       this.isQuiet = count === 0;

@@ -35,7 +35,7 @@ import { SliceControl } from './control.js';
 import { Counter } from './count/counter.js';
 import { OPEN_RUNS_MAX } from './count/limits.js';
 import { decoderOfScan } from './count/scan-decoder.js';
-import { noCounters, addTo } from './counters.js';
+import { noCounters } from './counters.js';
 import { faultFacts } from './fault-detail.js';
 import { buildContinuation, type SliceContext } from './pages/filter-pager.js';
 import { ScanBudgets } from './budgets.js';
@@ -47,7 +47,9 @@ import { PageBuffers } from './pages/page-buffers.js';
 import { openPagesBytesMax } from './plan/page-bytes.js';
 import { pageBatches } from './pages/page.js';
 import { ActiveFilters } from './active-filters.js';
-import { type RowStart, ProgressTable } from './progress-table.js';
+import { summaryOf } from './list-summary.js';
+import { activityOf } from './program-activity.js';
+import { FIRST_ROW, ProgressTable, type RowStart } from './progress-table.js';
 import { isInChunks, ScanPass } from './scan-loop.js';
 import { SearchProgram } from './search-program.js';
 import { SliceColumns } from './columns/segment-blocks.js';
@@ -146,6 +148,9 @@ interface BegunSlice {
   readonly startedAtMs: number;
 }
 
+/** What a slice takes over from the slice before, apart from the progress table. */
+type GivenState = Omit<ScanState, 'changes' | 'table'>;
+
 /** Runs slices one at a time. Each worker has one, which owns the worker's read buffer and caches. */
 export class SliceRunner {
   readonly compiler: ScanCompiler;
@@ -157,8 +162,8 @@ export class SliceRunner {
   readonly warnings: ScanWarnings;
   /** Counts the matches of the current slice, if the scan has `countBy`. */
   private counter: Counter | undefined;
-  /** The buffer of a finished scan's progress table, kept so that the next sparse scan can reuse it. */
-  private reusableTable: ArrayBuffer | undefined;
+  /** The memory of a finished scan's progress table, kept so that the next sparse scan can reuse it. */
+  private reusableTable: Float64Array<ArrayBuffer> | undefined;
 
   constructor(deps: SliceDeps) {
     this.deps = deps;
@@ -227,11 +232,13 @@ export class SliceRunner {
     const { clock, continuationKeys } = this.deps;
     const { scan, sources, counters, startedAtMs } = begun;
     scan.stages.reset();
-    const { state, refused } = task.state === null ? this.createFirstState(sources, scan) : { state: task.state };
+    const { state, table, refused } =
+      task.state === null
+        ? this.createFirstState(sources, scan)
+        : { state: task.state, table: new ProgressTable(task.state.table) };
     const sparse = scan.spec.isSparse && new SparseReply(scan.spec);
     // Error frames need a continuation for filters that have no page yet, except in a sparse reply.
-    const atStart = task.state === null && sparse === undefined ? new ProgressTable(state.table.slice()) : null;
-    const table = new ProgressTable(state.table);
+    const atStart = task.state === null && sparse === undefined ? new ProgressTable(table.save().slice()) : null;
     if (sparse !== undefined && task.state !== null) checkStillCompiles(scan, table);
     const spec = applyChunkToSpec(scan.spec, task);
     const logStart = task.chunk?.logStart ?? logStartAt(spec, state.cursor.phase === 'scan' ? state.cursor.segment : 0);
@@ -286,7 +293,7 @@ export class SliceRunner {
         if (hint !== undefined) sampledForHints.set(filter, hint.records);
         return this.warnings.ofPage(scan, filter, pageHints);
       },
-      hasPageWarnings: (filter) => pageHints?.has(filter) === true,
+      pageHints,
       proofOf: this.createProver(sources, scan, state.cursor.opened, (segment) => pass.findOpenSource(segment)),
       nowMs: () => clock.nowMs(),
     };
@@ -297,7 +304,7 @@ export class SliceRunner {
     const program = searching ?? inner;
     const treatment = searching ?? explainer;
     const entries = treatment === undefined ? scan.entries : scan.entries.map((entry) => treatment.entry(entry));
-    const activeFilters = new ActiveFilters(entries, context, program, table, state.pages);
+    const activeFilters = new ActiveFilters(entries, context, activityOf(inner), table, state.pages);
     // Pages left open by earlier slices count toward the memory limit too. With `countBy`, matches aren't buffered.
     if (this.counter === undefined) bufferedBytes = activeFilters.bufferedBytes;
     // Columns skip rejected records. An explainer must see those records, and a search or `until` needs their times.
@@ -317,7 +324,6 @@ export class SliceRunner {
       },
       state.cursor,
     );
-    const examinedBefore = entries.map((_, filter) => table.examined(filter));
     if (task.isBrokenOff === true) activeFilters.breakOff({ stop: 'flushed' });
     pass.run();
     if (control.isOverworked && activeFilters.someHasExamined) activeFilters.stopAll(WORK_LIMIT_STOP);
@@ -326,11 +332,7 @@ export class SliceRunner {
     if (!pass.awaitsSchema) this.compiler.schemaCache.takeWanted();
     if (scan.spec.flushes && pass.isRunning) activeFilters.flush(bufferedBytesMax);
     if (this.counter !== undefined && pass.isRunning) activeFilters.flushRuns(OPEN_RUNS_MAX);
-    activeFilters.settleAll();
-    entries.forEach(({ lowered }, filter) => {
-      const examined = table.examined(filter) - examinedBefore[filter]!;
-      if (examined > 0) addTo(counters.examined, lowered.codec, examined);
-    });
+    activeFilters.finish(summaryOf(scan).codecCounts);
     const { wanted } = pass;
     const changes = activeFilters.changes();
     countSlice(counters, control, scan, clock.nowMs() - startedAtMs);
@@ -342,7 +344,7 @@ export class SliceRunner {
       ...(sparse && { sparse: sparse.result(refused) }),
       ...(searching && {
         times: {
-          ...searching.timesBelow(table.wantsFrom(0), control.work, this.cursor.isLogAppendTime),
+          ...searching.timesBelow(table.wantsFrom(FIRST_ROW), control.work, this.cursor.isLogAppendTime),
           ...(sampled?.has(0) && { hints: sampled.get(0) }),
         },
       }),
@@ -351,7 +353,7 @@ export class SliceRunner {
           ? this.finishAndKeepTable(changes, table)
           : {
               changes: atStart === null ? changes : this.addStartContinuations(changes, scan, atStart),
-              table: table.cells,
+              table: table.save(),
             }),
         cursor: pass.save(),
         pages: activeFilters.savePages(),
@@ -371,7 +373,7 @@ export class SliceRunner {
     { chunk, deadlineAtMs }: SliceTask,
     { scan, sources }: BegunSlice,
     spec: ScanSpec,
-    { cursor, hints }: ScanState,
+    { cursor, hints }: GivenState,
     table: ProgressTable,
   ): FilterHints | undefined {
     if (spec.hintsFor === undefined || hints !== undefined || (isInChunks(spec) && !chunk)) return undefined;
@@ -405,12 +407,13 @@ export class SliceRunner {
   }
 
   /**
-   * Returns the state after the only slice of a sparse scan, and keeps the table for the next scan. PERF: the table of
-   * 1,000 filters has 400 kB. A new one for each request makes both threads spend half their time collecting garbage.
+   * Returns the state after the only slice of a sparse scan, and keeps the table for the next scan. PERF: 1,000 rows have
+   * 400 kB. A new table for each request makes both threads spend half their time collecting garbage.
    */
   private finishAndKeepTable(changes: FilterChange[], table: ProgressTable): Pick<ScanState, 'changes' | 'table'> {
-    this.reusableTable = table.cells.buffer;
-    const withTotals = changes.map((change) => ({ ...change, totals: table.totals(change.filter) }));
+    const withTotals = changes.map((change) => ({ ...change, totals: table.totals(table.rowOf(change.filter)) }));
+    const cells = table.release();
+    if (cells.byteLength <= REUSED_TABLE_BYTES_MAX) this.reusableTable = cells;
     return { changes: withTotals, table: new Float64Array(0) };
   }
 
@@ -425,7 +428,9 @@ export class SliceRunner {
     );
     const key = this.deps.continuationKeys[0]!;
     const starts = entries.flatMap((entry, filter) =>
-      signed.has(filter) ? [] : { filter, continuation: buildContinuation(spec, table, filter, entry, key) },
+      signed.has(filter)
+        ? []
+        : { filter, continuation: buildContinuation(spec, table, table.rowOf(filter), entry, key) },
     );
     return [...starts, ...changes];
   }
@@ -449,12 +454,15 @@ export class SliceRunner {
   }
 
   /** Checks the continuations, opens every segment that may be read, and finds where to start. */
-  private createFirstState(sources: SliceSources, scan: CompiledScan): { state: ScanState; refused?: RefusedFilter[] } {
+  private createFirstState(
+    sources: SliceSources,
+    scan: CompiledScan,
+  ): { state: GivenState; table: ProgressTable; refused?: RefusedFilter[] } {
     const { starts, refused } = findStarts(scan, this.deps.continuationKeys);
     const table = ProgressTable.startingAt(starts, scan.spec.isSparse && this.reusableTable);
-    if (table.cells.buffer === this.reusableTable) this.reusableTable = undefined;
+    if (scan.spec.isSparse) this.reusableTable = undefined;
     const seeksLast = starts.some(({ start }) => start.at === 'last');
-    const lowest = starts.reduce((low, _, i) => Math.min(low, table.wantsFrom(i)), OFFSET_MAX);
+    const lowest = starts.reduce((low, { filter }) => Math.min(low, table.wantsFrom(table.rowOf(filter))), OFFSET_MAX);
     const opened = scan.spec.segments.map((segment, index) =>
       isBelow(segment, lowest)
         ? null
@@ -462,11 +470,10 @@ export class SliceRunner {
     );
     if (scan.spec.isRestricted === true) checkRestricted(scan, opened);
     checkStartTimes(scan.spec, starts, opened, refused);
-    for (const { filter } of refused) table.stop(filter);
+    for (const { filter } of refused) table.stop(table.rowOf(filter));
     const hinted =
       seeksLast || isInChunks(scan.spec) ? undefined : this.findHintedPosition(sources, scan, starts, lowest, opened);
-    const state: ScanState = {
-      changes: [],
+    const state: GivenState = {
       cursor: {
         phase: seeksLast ? 'locate' : 'scan',
         ...(hinted ?? { segment: 0, mark: firstMark(scan.spec) }),
@@ -474,10 +481,9 @@ export class SliceRunner {
         last: null,
         frontier: givenFrontier(scan.spec.segments),
       },
-      table: table.cells,
       pages: [],
     };
-    return { state, refused };
+    return { state, table, refused };
   }
 
   /**
@@ -545,10 +551,9 @@ function mayHoldPages(spec: ScanSpec, pages: readonly PageOut[], { recordsMax, b
  * Throws if a running filter doesn't compile here, although it did in the first slice's worker. Otherwise that filter
  * would silently match nothing.
  */
-function checkStillCompiles({ entries }: CompiledScan, table: ProgressTable): void {
-  entries.forEach(({ refusal }, filter) => {
-    if (refusal !== undefined && table.isRunning(filter)) throw new Refusal(refusal);
-  });
+function checkStillCompiles(scan: CompiledScan, table: ProgressTable): void {
+  const running = summaryOf(scan).refused.find((filter) => table.isRunning(table.rowOf(filter)));
+  if (running !== undefined) throw new Refusal(scan.entries[running]!.refusal!);
 }
 
 /** Copies the log's start, end and aborted transactions from a broker's chunk into the spec's segment. */
@@ -562,6 +567,9 @@ function applyChunkToSpec(planned: ScanSpec, { chunk, epochs }: Pick<SliceTask, 
 
 /** The stop when a search reaches `workMax`. The search then continues as it does after any exhausted budget. */
 const WORK_LIMIT_STOP = { stop: 'budget', budget: 'examined_bytes' } as const;
+
+/** The size of about 10,000 rows. A worker doesn't keep a larger progress table between scans. */
+const REUSED_TABLE_BYTES_MAX = 4 * 1024 * 1024;
 
 const EVERY_RECORD = { recordsBetweenChecks: 1 };
 

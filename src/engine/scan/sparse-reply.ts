@@ -11,7 +11,7 @@
 import { type Reason, REASON_NAMES } from '../../core/record/verdict.js';
 import { LEFT_OUT_IDS_MAX } from '../../core/limits/page-limits.js';
 import type { ScanSpec } from './plan/spec.js';
-import { MATCHED, type ProgressTable } from './progress-table.js';
+import { MATCHED, type ProgressTable, type Row } from './progress-table.js';
 import type { LeftOutRecord, OtherFiltersEnd, RefusedFilter, SparseSlice } from './sparse-slice.js';
 
 export class SparseReply {
@@ -38,19 +38,22 @@ export class SparseReply {
   }
 
   /**
-   * True if a filter that has reached the end of the records needs no page. `lastOffset` is the highest offset that any
-   * running filter has passed, or −1. A group always gets its page, because its reader acknowledges that page.
+   * True if a row's filters, which have reached the end of the records, need no page. `lastOffset` is the highest offset
+   * that any running filter has passed, or −1. A group always gets its page, because its reader acknowledges that page.
    */
-  mayJoinOthers(filter: number, table: ProgressTable, lastOffset: number): boolean {
+  mayJoinOthers(row: Row, table: ProgressTable, lastOffset: number): boolean {
     const { reply, filters } = this.#spec;
-    if (filters[filter]!.resolved?.group !== undefined) return false;
-    if (table.pageLast(filter) !== lastOffset || !table.hasOnlyVerdicts(filter)) return false;
-    return reply === 'offsets' || reply === 'count' || table.pageCount(filter, MATCHED) === 0;
+    if (filters[table.filterOf(row)]!.resolved?.group !== undefined) return false;
+    if (table.pageLast(row) !== lastOffset || !table.hasOnlyVerdicts(row)) return false;
+    return reply === 'offsets' || reply === 'count' || table.pageCount(row, MATCHED) === 0;
   }
 
-  /** Adds a filter for which {@link mayJoinOthers} is true. `offsets` are its matches, if the reply lists them. */
-  joinOthers(filter: number, table: ProgressTable, frontier: number, offsets: number[] | undefined): void {
-    const lastOffset = table.pageLast(filter);
+  /**
+   * Adds a row for which {@link mayJoinOthers} is true. `offsets` are its matches, if the reply lists them. Call it in the
+   * order of the filters.
+   */
+  joinOthers(row: Row, table: ProgressTable, frontier: number, offsets: number[] | undefined): void {
+    const [filter, lastOffset] = [table.filterOf(row), table.pageLast(row)];
     const others = (this.#others ??= {
       count: 0,
       ...(lastOffset >= 0 && { next_scan_offset: lastOffset + 1 }),
@@ -59,10 +62,10 @@ export class SparseReply {
       anyFilter: filter,
       counts: { examined: 0 },
     });
-    others.count += 1;
-    others.counts.examined += table.examined(filter);
-    table.addLeftOutTo(others.counts, filter);
-    const matched = table.pageCount(filter, MATCHED);
+    others.count += table.filterCountOf(row);
+    others.counts.examined += table.examined(row) * table.filterCountOf(row);
+    table.addLeftOutTo(others.counts, row);
+    const matched = table.pageCount(row, MATCHED);
     if (matched > 0) others.matches.push(offsets === undefined ? { filter, matched } : { filter, matched, offsets });
   }
 

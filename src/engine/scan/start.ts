@@ -11,7 +11,8 @@ import { type CursorMark, startMark } from '../source/cursor-place.js';
 import { type Continuation, readContinuation } from '../../api/continuation.js';
 import { bindingOf } from './compile/binding.js';
 import type { CompiledScan } from './compile/compile.js';
-import type { RowStart } from './progress-table.js';
+import { summaryOf } from './list-summary.js';
+import type { RowFilters, RowStart } from './progress-table.js';
 import { checkContinued, identityAt } from '../../core/same-log.js';
 import { isRefusalOfEntry, startSpecOf } from './plan/plan-entries.js';
 import type { RefusedFilter } from './sparse-slice.js';
@@ -19,21 +20,23 @@ import { checkTimestamps } from './plan/plan-times.js';
 import type { ScanCursorState } from './task.js';
 import type { ScanSpec, SegmentSpec, StartSpec } from './plan/spec.js';
 
-/** A filter that doesn't run wants no record, so it doesn't make the pass begin earlier. */
-const NO_START: RowStart = { start: { at: 'offset', offset: OFFSET_MAX }, hint: undefined };
+type Start = Omit<RowStart, keyof RowFilters>;
 
-/** Returns where each filter starts. In a sparse scan, it also lists the filters that can't run, and doesn't throw for them. */
+/** A filter that doesn't run wants no record, so it doesn't make the pass begin earlier. */
+const NO_START: Start = { start: { at: 'offset', offset: OFFSET_MAX }, hint: undefined };
+
+/**
+ * Returns the first rows of the progress table. In a sparse scan, it also lists the filters that can't run, and doesn't
+ * throw for them.
+ */
 export function findStarts(
   scan: CompiledScan,
   keys: readonly Uint8Array[],
 ): { starts: RowStart[]; refused: RefusedFilter[] } {
   const refused: RefusedFilter[] = [];
-  /** The filters without a start of their own all start at the same place. */
-  let shared: RowStart | undefined;
-  const starts = scan.entries.map(({ refusal }, filter) => {
+  const startOf = (filter: number): Start => {
+    const { refusal } = scan.entries[filter]!;
     try {
-      if (refusal === undefined && startSpecOf(scan.spec, filter) === scan.spec.start)
-        return (shared ??= findFilterStart(scan, filter, keys));
       if (refusal === undefined) return findFilterStart(scan, filter, keys);
       refused.push({ filter, problem: refusal });
     } catch (thrown) {
@@ -41,6 +44,10 @@ export function findStarts(
       refused.push({ filter, problem: thrown.problem });
     }
     return NO_START;
+  };
+  const starts = summaryOf(scan).rows.map(({ filter, filterCount }) => {
+    const { start, hint, stamp } = startOf(filter);
+    return { filter, filterCount, start, hint, stamp };
   });
   return { starts, refused };
 }
@@ -55,8 +62,8 @@ export function checkStartTimes(
   opened: ScanCursorState['opened'],
   refused: RefusedFilter[],
 ): void {
-  for (let filter = 0; filter < starts.length; filter++) {
-    if (starts[filter]!.start.at !== 'timestamp') continue;
+  for (const { filter, start } of starts) {
+    if (start.at !== 'timestamp') continue;
     try {
       checkTimestamps(spec, startSpecOf(spec, filter).pointer, opened);
     } catch (thrown) {
@@ -68,7 +75,7 @@ export function checkStartTimes(
 }
 
 /** Returns where a filter starts. Throws `invalid_request`, `conflict` or `source_changed` for a bad continuation. */
-function findFilterStart(scan: CompiledScan, index: number, keys: readonly Uint8Array[]): RowStart {
+function findFilterStart(scan: CompiledScan, index: number, keys: readonly Uint8Array[]): Start {
   const spec = startSpecOf(scan.spec, index);
   const { start, hint, logIdentity } = resolveStart(scan, index, spec, keys);
   const { log } = scan.spec;

@@ -1,18 +1,18 @@
-/** The filters of a pass that haven't reached their start yet, in the order in which they will. */
+/** The filters of a pass that haven't reached their start yet, as rows, in the order in which they will. */
 import type { Frame } from '../segment/frame.js';
-import type { ProgressTable } from './progress-table.js';
+import { FIRST_ROW, type ProgressTable, type Row } from './progress-table.js';
 
 export class WaitingFilters {
   /** The lowest offset that a filter waits for. */
   nextStart = Infinity;
   private readonly table: ProgressTable;
-  private readonly enter: (filter: number) => void;
+  private readonly enter: (row: Row) => void;
   /** The filters that wait for an offset or a time. Both lists are sorted so that the next filter to start is last. */
-  private forOffset: number[] = [];
-  private forTime: number[] = [];
+  private forOffset: Row[] = [];
+  private forTime: Row[] = [];
 
-  /** `enter` is called for each filter when its wait ends. */
-  constructor(table: ProgressTable, enter: (filter: number) => void) {
+  /** `enter` is called for each row when its wait ends. */
+  constructor(table: ProgressTable, enter: (row: Row) => void) {
     this.table = table;
     this.enter = enter;
   }
@@ -27,11 +27,11 @@ export class WaitingFilters {
     const { table } = this;
     this.forOffset = [];
     this.forTime = [];
-    for (let filter = 0; filter < table.count; filter++) {
-      if (!table.isRunning(filter)) continue;
-      if (table.waits(filter)) this.forTime.push(filter);
-      else if (table.wantsFrom(filter) > previousOffset + 1) this.forOffset.push(filter);
-      else this.enter(filter);
+    for (let row = FIRST_ROW; row < table.count; row++) {
+      if (!table.isRunning(row)) continue;
+      if (table.waits(row)) this.forTime.push(row);
+      else if (table.wantsFrom(row) > previousOffset + 1) this.forOffset.push(row);
+      else this.enter(row);
     }
     this.forOffset.sort((a, b) => table.wantsFrom(b) - table.wantsFrom(a) || b - a);
     this.forTime.sort((a, b) => table.timeHigh(b) - table.timeHigh(a) || table.timeLow(b) - table.timeLow(a) || b - a);
@@ -50,12 +50,12 @@ export class WaitingFilters {
   enterUpToTime(frame: Frame): void {
     const { forTime, table } = this;
     while (forTime.length > 0) {
-      const filter = forTime.at(-1)!;
-      const high = table.timeHigh(filter);
+      const row = forTime.at(-1)!;
+      const high = table.timeHigh(row);
       const isThere =
-        frame.timestampHigh > high || (frame.timestampHigh === high && frame.timestampLow >= table.timeLow(filter));
+        frame.timestampHigh > high || (frame.timestampHigh === high && frame.timestampLow >= table.timeLow(row));
       if (!isThere) return;
-      table.endTimeWait(filter, frame.offset);
+      table.endTimeWait(row, frame.offset);
       this.enter(forTime.pop()!);
     }
   }

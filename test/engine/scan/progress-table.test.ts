@@ -6,6 +6,7 @@ import {
   MATCHED,
   REJECTED_COUNT,
   ProgressTable,
+  type RowStart,
   UNEVALUATED,
 } from '../../../src/engine/scan/progress-table.js';
 
@@ -16,8 +17,12 @@ const STARTS = [
   { at: 'timestamp', timestamp: '18446744073709551615' },
 ] as const;
 
+/** Each filter has its own row, whose index is that of the filter. */
+const tableOf = (starts: readonly RowStart['start'][], hint?: RowStart['hint']) =>
+  ProgressTable.startingAt(starts.map((start, filter) => ({ filter, filterCount: 1, start, hint })));
+
 test('a continuation carries the start itself until something was classified', () => {
-  const table = ProgressTable.startingAt(STARTS.map((start) => ({ start, hint: undefined })));
+  const table = tableOf(STARTS);
   expect(STARTS.map((_, filter) => table.continuationStart(filter))).toEqual(STARTS);
   expect(STARTS.map((_, filter) => [table.wantsFrom(filter), table.seeksLast(filter), table.waits(filter)])).toEqual([
     [0, false, false],
@@ -31,7 +36,7 @@ test('a continuation carries the start itself until something was classified', (
 });
 
 test('counts of the page go with it, those of the response stay', () => {
-  const table = ProgressTable.startingAt(STARTS.map((start) => ({ start, hint: { segment: 1, position: 9 } })));
+  const table = tableOf(STARTS, { segment: 1, position: 9 });
   table.classify(0, REJECTED_COUNT, 5, 50, 4);
   table.classify(0, MATCHED, 1, 7, 5);
   table.classify(0, UNEVALUATED, 1, 7, 6);
@@ -53,10 +58,10 @@ test('counts of the page go with it, those of the response stay', () => {
 });
 
 test('a place is reached only once nothing before it waits on an open page', () => {
-  const table = ProgressTable.startingAt([{ start: { at: 'first' }, hint: undefined }]);
+  const table = tableOf([{ at: 'first' }]);
   const progress = new ScanProgress(['f']);
   const reached = () => {
-    progress.apply({ changes: [], table: table.cells.slice() });
+    progress.apply({ changes: [], table: table.save().slice() });
     return progress.all()[0]!.reached_offset;
   };
   expect(reached()).toBeUndefined();
@@ -70,11 +75,11 @@ test('a place is reached only once nothing before it waits on an open page', () 
 });
 
 test('progress keeps what earlier slices said, and owns its numbers', () => {
-  const table = ProgressTable.startingAt(STARTS.map((start) => ({ start, hint: undefined })));
+  const table = tableOf(STARTS);
   const progress = new ScanProgress(['a', 'b', 'c', 'd']);
-  progress.apply({ changes: [{ filter: 1, continuation: 'x', next_scan_offset: 5 }], table: table.cells });
+  progress.apply({ changes: [{ filter: 1, continuation: 'x', next_scan_offset: 5 }], table: table.save() });
   table.classify(1, MATCHED, 1, 10, 77);
   expect(progress.all()[1]).toMatchObject({ id: 'b', totals: { matched: 0 }, continuation: 'x', next_scan_offset: 5 });
-  progress.apply({ changes: [{ filter: 1, stop: 'fault' }], table: table.cells });
+  progress.apply({ changes: [{ filter: 1, stop: 'fault' }], table: table.save() });
   expect(progress.all()[1]).toMatchObject({ totals: { matched: 1 }, stop: 'fault', continuation: 'x' });
 });

@@ -54,10 +54,12 @@ export class ScanWarnings {
       return entries.map(({ policy }, filter) => ({ ...policy, ...this.atStart(scan, filter, hints) }));
     const isAuditedByFilter = spec.segments.some(({ place }) => !('inline' in place));
     const policies = isAuditedByFilter ? entries.map(({ policy }) => policy) : [];
+    if (spec.warns !== true) return policies;
     const mayWarn = entries.length <= WARNED_FILTERS_MAX || spec.segments.some((one) => one.warning ?? one.doubted);
-    if (!mayWarn && !hints?.size) return policies;
+    let warned = 0;
     // A warning about a segment concerns every filter, and must not make a sparse reply grow with their number.
-    for (let filter = 0, warned = 0; filter < entries.length && warned < WARNED_FILTERS_MAX; filter++) {
+    for (const filter of mayWarn ? entries.keys() : [...(hints?.keys() ?? [])].sort((a, b) => a - b)) {
+      if (warned === WARNED_FILTERS_MAX) break;
       const { policy, refusal } = entries[filter]!;
       const isWarned = (mayWarn && refusal === undefined) || hints?.has(filter);
       const found = isWarned ? this.atStart(scan, filter, hints) : {};

@@ -157,7 +157,8 @@ export class HintSampler {
     for (; count < Math.min(length, LOOKUPS_MAX) && found.size < WARNED_FILTERS_MAX; count++) {
       const filter = (first + count) % length;
       const { dialect, digest, options } = scan.entries[filter]!;
-      if (!table.isRunning(filter) || table.waits(filter) || !hasHints(dialect) || !mayGetHints(spec, filter)) continue;
+      const row = table.rowOf(filter);
+      if (!table.isRunning(row) || table.waits(row) || !hasHints(dialect) || !mayGetHints(spec, filter)) continue;
       const key = scope + digest + options;
       const cached = this.#samples.get(key);
       let sample = cached !== undefined && nowMs < cached.expiresAtMs ? cached : undefined;
@@ -217,7 +218,7 @@ export class HintSampler {
     let { records, hasSelected, nextOffset } = before ?? NO_MISTAKE;
     // A long list of filters gets the smallest samples.
     let bytes = scan.entries.length > WARNED_FILTERS_MAX ? Infinity : 0;
-    const from = Math.max(table.wantsFrom(filter), nextOffset);
+    const from = Math.max(table.wantsFrom(table.rowOf(filter)), nextOffset);
     const { hasReachedRecords, isAtEnd } = this.#read(slice, from, (record, offset) => {
       const outcome = evaluator.evaluate(record, limits);
       this.recordsSampled += 1;
@@ -306,7 +307,7 @@ export class HintSampler {
 /** Removes the hints that only explain why nothing was selected, if the filter has a match after all. */
 export function dropVoidHints(hints: FilterHints | undefined, table: ProgressTable): FilterHints | undefined {
   for (const [filter, all] of hints ?? []) {
-    if (table.totals(filter).matched === 0) continue;
+    if (table.totals(table.rowOf(filter)).matched === 0) continue;
     const kept = all.filter(({ holdsWithMatches }) => holdsWithMatches);
     if (kept.length > 0) hints!.set(filter, kept);
     else hints!.delete(filter);

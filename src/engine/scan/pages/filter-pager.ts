@@ -29,11 +29,12 @@ import { runBytes } from './plain-page.js';
 import type { Counter } from '../count/counter.js';
 import { addTo } from '../counters.js';
 import { type FactsOfFault, faultMembers } from '../fault-detail.js';
+import type { FilterHints } from '../hints/scan-hint.js';
 import { Output } from '../output.js';
 import type { PageBuffers } from './page-buffers.js';
 import { writePage } from './page-encode.js';
 import { OpenPage, type PageBatches, replyBytesOf } from './page.js';
-import { type CountColumn, DROPPED, MATCHED, type ProgressTable, UNEVALUATED } from '../progress-table.js';
+import { type CountColumn, DROPPED, MATCHED, type ProgressTable, type Row, UNEVALUATED } from '../progress-table.js';
 import type { ScanSpec } from '../plan/spec.js';
 import type { SparseReply } from '../sparse-reply.js';
 import type { FilterChange, FilterPolicy, OpenPageState, PageOut, SliceCounters } from '../task.js';
@@ -65,8 +66,8 @@ export interface SliceContext {
   kept(bytes: number): void;
   /** Returns the members `warnings` and `hints` for a filter's page, if it gets any. */
   warningsOf(filter: number): Pick<FilterPolicy, 'warnings' | 'hints'>;
-  /** True if the filter's next page in a stream gets a warning or a hint. */
-  hasPageWarnings(filter: number): boolean;
+  /** The hints that the filters' next pages get. */
+  readonly pageHints: FilterHints | undefined;
   /** Returns the proof that the hinted frame has `offset`, if its format needs one. */
   proofOf(hint: ContinuationHint, offset: number): number | undefined;
   /** The current time in ms, for timing the encoding of pages. */
@@ -95,7 +96,7 @@ export interface Ending {
 export type Taken = 'taken' | 'rejected' | 'pending';
 
 export class FilterPager {
-  private readonly index: number;
+  private readonly row: Row;
   private readonly entry: CompiledFilterEntry;
   private readonly output: Output;
   private readonly context: SliceContext;
@@ -105,21 +106,21 @@ export class FilterPager {
   private readonly matchedBefore: number;
   private page: OpenPage | null;
 
-  /** `page` is the non-empty page that an earlier slice left open, if any. */
+  /** `row` is the filter's own. `page` is the non-empty page that an earlier slice left open, if any. */
   constructor(
-    index: number,
+    row: Row,
     entry: CompiledFilterEntry,
     context: SliceContext,
     table: ProgressTable,
     page: OpenPageState | null,
   ) {
-    this.index = index;
+    this.row = row;
     this.entry = entry;
     this.output = new Output(entry, context.faultFacts, context.counter);
     this.context = context;
     this.table = table;
-    this.change = { filter: index };
-    this.matchedBefore = table.responseCount(index, MATCHED);
+    this.change = { filter: table.filterOf(row) };
+    this.matchedBefore = table.responseCount(row, MATCHED);
     this.page = this.openPage(page);
   }
 
@@ -135,7 +136,7 @@ export class FilterPager {
   /** Returns the open page for the next slice, or null if it is empty. Don't use the pager afterwards. */
   save(): OpenPageState | null {
     this.endRun();
-    return this.page === null || this.page.isEmpty ? null : this.page.save(this.index);
+    return this.page === null || this.page.isEmpty ? null : this.page.save(this.change.filter);
   }
 
   /** Handles a match or a fault for the record at `frameLocation`. Rejections never get here. */
@@ -155,8 +156,8 @@ export class FilterPager {
     } else if (fate === 'drop') {
       this.countFault(REASON_NAMES[reason]);
       this.classify(DROPPED, frame, frameLocation);
-      this.table.leaveOut(this.index, reason);
-      this.context.sparse?.noteLeftOut(this.index, frame.offset, reason);
+      this.table.leaveOut(this.row, reason);
+      this.context.sparse?.noteLeftOut(this.change.filter, frame.offset, reason);
       if (reason === TOO_LARGE) (this.page!.tooLargeOffsets ??= []).push(frame.offset);
       this.context.counters.dropped += 1;
       addTo(this.context.counters.leftOut, REASON_NAMES[reason], 1);
@@ -182,9 +183,9 @@ export class FilterPager {
 
   /** True if the first match of the response was found in this slice and its page is still open. */
   get holdsFirstMatch(): boolean {
-    const { page, table, index } = this;
-    const matched = table.responseCount(index, MATCHED);
-    return page !== null && this.matchedBefore === 0 && matched > 0 && table.pageCount(index, MATCHED) === matched;
+    const { page, table, row } = this;
+    const matched = table.responseCount(row, MATCHED);
+    return page !== null && this.matchedBefore === 0 && matched > 0 && table.pageCount(row, MATCHED) === matched;
   }
 
   /** The offsets of the records on the open page. */
@@ -215,7 +216,7 @@ export class FilterPager {
     counters.matched += 1;
     if (counter!.isFull) this.endRun();
     if (this.delivered >= budgets.count) this.fill('count');
-    else if (this.table.pageReplyBytes(this.index) >= budgets.replyBytes) this.fill('reply_bytes');
+    else if (this.table.pageReplyBytes(this.row) >= budgets.replyBytes) this.fill('reply_bytes');
   }
 
   /** Moves the counter's open run to the page. */
@@ -223,19 +224,19 @@ export class FilterPager {
     const run = this.context.counter?.endRun();
     if (run === undefined) return;
     this.page!.runs.push(run);
-    this.table.addReplyBytes(this.index, runBytes(run));
+    this.table.addReplyBytes(this.row, runBytes(run));
     this.context.kept(runBytes(run) + OVERHEAD_PER_RECORD);
   }
 
   /** How much of the budget `count` the open page has used. */
   private get delivered(): number {
-    if (this.context.counter === undefined) return this.table.pageDelivered(this.index);
+    if (this.context.counter === undefined) return this.table.pageDelivered(this.row);
     return this.page!.recordCount + this.page!.runs.length;
   }
 
   /** Puts the output's record on the page. `stored` is the frame that was read for it. */
   private deliver(stored: Frame, frameLocation: FrameLocation): void {
-    const { context, table, index, output } = this;
+    const { context, table, row, output } = this;
     const { frame, reason } = output;
     const { spec, counters, budgets } = context;
     const { offset } = frame;
@@ -248,11 +249,11 @@ export class FilterPager {
       this.stopAt(stored, frameLocation, { stop: 'oversized_record', fault });
       return;
     }
-    const pageBytes = table.pageReplyBytes(index) + replyBytes + this.page!.batchBytes(frame, frameLocation.origin);
-    if (pageBytes > budgets.replyBytes && table.pageDelivered(index) > 0 && !this.fill('reply_bytes')) return;
+    const pageBytes = table.pageReplyBytes(row) + replyBytes + this.page!.batchBytes(frame, frameLocation.origin);
+    if (pageBytes > budgets.replyBytes && table.pageDelivered(row) > 0 && !this.fill('reply_bytes')) return;
     const page = this.page!;
     this.classify(reason === NO_REASON ? MATCHED : UNEVALUATED, stored, frameLocation);
-    table.addReplyBytes(index, replyBytes + page.keep(output.bytes, frame, frameLocation.origin));
+    table.addReplyBytes(row, replyBytes + page.keep(output.bytes, frame, frameLocation.origin));
     if (!output.isAsStored) page.catchUp();
     context.kept(replyBytes + OVERHEAD_PER_RECORD);
     if (reason === NO_REASON) {
@@ -282,7 +283,7 @@ export class FilterPager {
   private fill(filledBy: 'count' | 'reply_bytes'): boolean {
     const { budgets } = this.context;
     this.close({ stop: 'filled', filled_by: filledBy }, -1);
-    if (this.table.countFilled(this.index) < budgets.pages) {
+    if (this.table.countFilled(this.row) < budgets.pages) {
       this.page = this.openPage(null);
       return true;
     }
@@ -293,44 +294,44 @@ export class FilterPager {
 
   /** Stops before a record without counting it. A continuation will stop at the same record again. */
   private stopAt(frame: Frame, frameLocation: FrameLocation, ending: Ending): void {
-    this.table.setNextOffset(this.index, frame.offset);
-    this.table.setHint(this.index, frameLocation.segment, frameLocation.position);
+    this.table.setNextOffset(this.row, frame.offset);
+    this.table.setHint(this.row, frameLocation.segment, frameLocation.position);
     this.close(ending, frame.offset);
     this.leave(ending);
   }
 
   /** Counts one record. */
   private classify(column: CountColumn, frame: Frame, frameLocation: FrameLocation): void {
-    const { table, index, context } = this;
+    const { table, row, context } = this;
     const frameBytes = frame.frameEnd - frame.frameStart;
-    table.classify(index, column, 1, frameBytes, frame.offset);
-    table.setHint(index, frameLocation.segment, frameLocation.position);
+    table.classify(row, column, 1, frameBytes, frame.offset);
+    table.setHint(row, frameLocation.segment, frameLocation.position);
     const timestamp = frame.timestampHigh * 2 ** 32 + frame.timestampLow;
-    table.setStamp(index, frame.offset, frameLocation.position, frameLocation.fingerprint, timestamp);
+    table.setStamp(row, frame.offset, frameLocation.position, frameLocation.fingerprint, timestamp);
     context.counters.bytesExamined += frameBytes;
   }
 
   /** Writes the page. `stoppedAt` is the offset of the record that stopped it, −1 where none did. */
   private close(ending: Ending, stoppedAt: number): void {
-    const { context, change, table, index, entry } = this;
+    const { context, change, table, row, entry } = this;
     const { spec, frontier, heldBack, counters } = context;
     const startedAtMs = context.nowMs();
     this.endRun();
     const { stop, budget, torn_bytes: unfinishedBytes = 0, ...rest } = ending;
-    const tornBytes = unfinishedBytes + table.pageTorn(index, stoppedAt >= 0 || ending.stop === 'end_of_visible');
-    const last = table.pageLast(index);
+    const tornBytes = unfinishedBytes + table.pageTorn(row, stoppedAt >= 0 || ending.stop === 'end_of_visible');
+    const last = table.pageLast(row);
     const nextScanOffset = stoppedAt >= 0 ? stoppedAt : last + 1;
     const offsets: { next_scan_offset?: number; safe_ack_offset?: number } = {};
     if (stoppedAt >= 0 || last >= 0) offsets.next_scan_offset = nextScanOffset;
     if (last >= 0 && !spec.diagnostic) offsets.safe_ack_offset = last;
-    table.proveHint(index, (hint) => context.proofOf(hint, Math.max(stoppedAt, last)));
-    const continuation = buildContinuation(spec, table, index, entry, context.signingKey);
-    const logIdentity = offsets.safe_ack_offset === undefined ? undefined : logIdentityOf(spec, table, index);
-    const skipped = table.pageSkipped(index);
+    table.proveHint(row, (hint) => context.proofOf(hint, Math.max(stoppedAt, last)));
+    const continuation = buildContinuation(spec, table, row, entry, context.signingKey);
+    const logIdentity = offsets.safe_ack_offset === undefined ? undefined : logIdentityOf(spec, table, row);
+    const skipped = table.pageSkipped(row);
     const torn = tornBytes === 0 ? {} : { torn_bytes: tornBytes };
     Object.assign(change, offsets, torn, { continuation });
     this.isChanged = true;
-    const counts = table.pageCounts(index);
+    const counts = table.pageCounts(row);
     // Columns jump over a file's batches without reading their epochs, and a wrong epoch would look like a truncation.
     const epoch = spec.segments.some(({ place }) => 'store' in place) ? -1 : (context.leaderEpoch ?? -1);
     if (last >= 0) this.page!.markProgress(last, epoch, context.budgets.replyBytes);
@@ -344,16 +345,16 @@ export class FilterPager {
       ...(skipped === 0 ? {} : { skipped_offsets: skipped }),
       ...(frontier < 0 ? {} : { frontier }),
       ...(heldBack === undefined ? {} : { held_back: heldBack }),
-      ...context.warningsOf(index),
+      ...context.warningsOf(change.filter),
       continuation,
     });
-    table.closePage(index, offsets.next_scan_offset ?? -1);
+    table.closePage(row, offsets.next_scan_offset ?? -1);
     const end = logIdentity === undefined ? {} : { end: { offset: last, logIdentity } };
     const { examined, unvalidated, left_out: leftOut } = counts;
     const tally = { examined, ...(unvalidated && { unvalidated }), ...(leftOut && { leftOut }) };
     const delivered = counts.matched + counts.unevaluated_count;
     const { fault } = ending;
-    context.pages.push({ filter: index, ...written, stop, fault, delivered, counts: tally, ...end });
+    context.pages.push({ filter: change.filter, ...written, stop, fault, delivered, counts: tally, ...end });
     counters.stagesMs.encode += context.nowMs() - startedAtMs;
   }
 
@@ -361,7 +362,7 @@ export class FilterPager {
     const { change, context } = this;
     this.page = null;
     this.isChanged = true;
-    this.table.stop(this.index);
+    this.table.stop(this.row);
     change.stop = ending.stop;
     if (ending.budget !== undefined) change.budget = ending.budget;
     if (ending.fault !== undefined) change.fault = ending.fault;
@@ -374,26 +375,26 @@ export class FilterPager {
 export function buildContinuation(
   spec: ScanSpec,
   table: ProgressTable,
-  filter: number,
+  row: Row,
   entry: CompiledFilterEntry,
   signingKey: Uint8Array,
 ): string {
   if (spec.search?.resumesByOffset === true) return '';
-  const start = table.continuationStart(filter);
-  const hint = table.hint(filter);
+  const start = table.continuationStart(row);
+  const hint = table.hint(row);
   return writeContinuation(signingKey, bindingOf(spec, entry), {
     start,
     hint: hint.segment < 0 ? undefined : hint,
-    logIdentity: logIdentityOf(spec, table, filter),
+    logIdentity: logIdentityOf(spec, table, row),
   });
 }
 
 /** Returns the identity of the log as far as a filter has read it. Segments named in a request have none. */
-function logIdentityOf({ log }: ScanSpec, table: ProgressTable, filter: number): string | undefined {
+function logIdentityOf({ log }: ScanSpec, table: ProgressTable, row: Row): string | undefined {
   if (log?.stamps === undefined) {
-    const start = table.continuationStart(filter);
+    const start = table.continuationStart(row);
     return log && kafkaIdentityAt(log, start.at === 'offset' ? start.offset - 1 : -1);
   }
-  const stamp = table.stamp(filter);
+  const stamp = table.stamp(row);
   return stamp === undefined ? undefined : identityOfStamp(stamp);
 }

@@ -70,7 +70,12 @@ export function planEntries(
 /** Returns where the filter with this index starts. The entries of a cached plan don't have the request's `start`. */
 export function startSpecOf({ filters, start }: Pick<ScanSpec, 'filters' | 'start'>, index: number): StartSpec {
   const own = filters[index]!.start;
-  return start !== undefined && own.pointer === REQUEST_START ? start : own;
+  return start !== undefined && isStartOfRequest(own) ? start : own;
+}
+
+/** True if the entry that has this start names none of its own. */
+export function isStartOfRequest({ pointer }: StartSpec): boolean {
+  return pointer === REQUEST_START;
 }
 
 /**
