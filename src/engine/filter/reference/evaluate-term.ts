@@ -16,6 +16,7 @@ import { MATCH, NO_MATCH, UNKNOWN } from '../../../core/record/truth.js';
 import { Fault, type Reason, TOO_LARGE } from '../../../core/record/verdict.js';
 import { applyCall } from '../functions/call.js';
 import { BYTES, LIST } from '../functions/parameters.js';
+import type { Spend } from '../functions/surcharge.js';
 import { ComputedPatterns } from '../text/computed-pattern.js';
 import { WorkBudget } from '../work-budget.js';
 import { subjectBytesMaxOf } from '../text/pattern-bound.js';
@@ -29,7 +30,6 @@ import {
   patternWork,
   resultCharge,
   sizeWork,
-  type Spend,
   visitCharge,
 } from '../term-work.js';
 import { type ExpressionLeaf, forEachTerm, operandsOf, type Term, type TermOf } from '../term.js';
