@@ -16,7 +16,7 @@ import type { Clock } from '../../core/clock.js';
 import { INTERNAL_FAULT, type Problem, Refusal } from '../../core/error-codes.js';
 import type { Kernel } from '../../core/kernel.js';
 import type { CacheLimits } from '../../core/limits/compiled-limits.js';
-import { OFFSET_MAX, READ_BUFFER_BYTES } from '../../core/limits/limits.js';
+import { READ_BUFFER_BYTES } from '../../core/limits/limits.js';
 import { isMemoryExhausted } from '../../core/limits/memory-exhausted.js';
 import { HELD_PAGES_BYTES_MAX } from '../../core/limits/page-limits.js';
 import { SLICE_BYTES_DEFAULT, SLICE_RECORDS_DEFAULT } from '../../core/limits/service-limits.js';
@@ -37,19 +37,19 @@ import { OPEN_RUNS_MAX } from './count/limits.js';
 import { decoderOfScan } from './count/scan-decoder.js';
 import { noCounters } from './counters.js';
 import { faultFacts } from './fault-detail.js';
+import { createFirstState, type GivenState, type SliceStart } from './first-state.js';
 import { buildContinuation, type SliceContext } from './pages/filter-pager.js';
 import { ScanBudgets } from './budgets.js';
-import { checkRestricted } from './compile/restricted-scan.js';
-import { needsProof, computeHintProof, provenMark } from './hint-proof.js';
+import { needsProof, computeHintProof } from './hint-proof.js';
 import { dropVoidHints, HintSampler, type SampledSlice } from './hints/sampler.js';
-import { frameFormatOf, identifySegment, openCursor } from './open-segment.js';
+import { frameFormatOf } from './open-segment.js';
 import { PageBuffers } from './pages/page-buffers.js';
 import { openPagesBytesMax } from './plan/page-bytes.js';
 import { pageBatches } from './pages/page.js';
 import { ActiveFilters } from './active-filters.js';
 import { summaryOf } from './list-summary.js';
 import { activityOf } from './program-activity.js';
-import { FIRST_ROW, ProgressTable, type RowStart } from './progress-table.js';
+import { FIRST_ROW, ProgressTable } from './progress-table.js';
 import { isInChunks, ScanPass } from './scan-loop.js';
 import { SearchProgram } from './search-program.js';
 import { SliceColumns } from './columns/segment-blocks.js';
@@ -57,8 +57,7 @@ import type { ScanSpec, SegmentSpec } from './plan/spec.js';
 import type { FilterHints } from './hints/scan-hint.js';
 import { SliceSources } from './slice-sources.js';
 import { SparseReply } from './sparse-reply.js';
-import type { RefusedFilter } from './sparse-slice.js';
-import { checkStartTimes, findStarts, firstMark, givenFrontier, isBelow, logStartAt } from './start.js';
+import { logStartAt } from './start.js';
 import { hasLongSlices } from './task.js';
 import type {
   FilterChange,
@@ -148,9 +147,6 @@ interface BegunSlice {
   readonly startedAtMs: number;
 }
 
-/** What a slice takes over from the slice before, apart from the progress table. */
-type GivenState = Omit<ScanState, 'changes' | 'table'>;
-
 /** Runs slices one at a time. Each worker has one, which owns the worker's read buffer and caches. */
 export class SliceRunner {
   readonly compiler: ScanCompiler;
@@ -232,10 +228,7 @@ export class SliceRunner {
     const { clock, continuationKeys } = this.deps;
     const { scan, sources, counters, startedAtMs } = begun;
     scan.stages.reset();
-    const { state, table, refused } =
-      task.state === null
-        ? this.createFirstState(sources, scan)
-        : { state: task.state, table: new ProgressTable(task.state.table) };
+    const { state, table, refused } = this.findStart(task, begun);
     const sparse = scan.spec.isSparse && new SparseReply(scan.spec);
     // Error frames need a continuation for filters that have no page yet, except in a sparse reply.
     const atStart = task.state === null && sparse === undefined ? new ProgressTable(table.save().slice()) : null;
@@ -368,6 +361,13 @@ export class SliceRunner {
     };
   }
 
+  private findStart({ state }: SliceTask, { scan, sources }: BegunSlice): SliceStart {
+    if (state !== null) return { state, table: new ProgressTable(state.table) };
+    const reusableTable = scan.spec.isSparse && this.reusableTable;
+    if (reusableTable !== undefined) this.reusableTable = undefined;
+    return createFirstState(scan, { sources, cursor: this.cursor, keys: this.deps.continuationKeys, reusableTable });
+  }
+
   /** Samples records for hints, but only in the scan's first slice that has records (from a broker: a chunk). */
   private sampleHintsOnce(
     { chunk, deadlineAtMs }: SliceTask,
@@ -451,66 +451,6 @@ export class SliceRunner {
     // All workers are busy, so yield the core. Otherwise the main thread may get no core to read new requests.
     if (!isAlone) yieldCore?.();
     return true;
-  }
-
-  /** Checks the continuations, opens every segment that may be read, and finds where to start. */
-  private createFirstState(
-    sources: SliceSources,
-    scan: CompiledScan,
-  ): { state: GivenState; table: ProgressTable; refused?: RefusedFilter[] } {
-    const { starts, refused } = findStarts(scan, this.deps.continuationKeys);
-    const table = ProgressTable.startingAt(starts, scan.spec.isSparse && this.reusableTable);
-    if (scan.spec.isSparse) this.reusableTable = undefined;
-    const seeksLast = starts.some(({ start }) => start.at === 'last');
-    const lowest = starts.reduce((low, { filter }) => Math.min(low, table.wantsFrom(table.rowOf(filter))), OFFSET_MAX);
-    const opened = scan.spec.segments.map((segment, index) =>
-      isBelow(segment, lowest)
-        ? null
-        : sources.withSegment(index, null, (source) => identifySegment(source, scan.spec, index)),
-    );
-    if (scan.spec.isRestricted === true) checkRestricted(scan, opened);
-    checkStartTimes(scan.spec, starts, opened, refused);
-    for (const { filter } of refused) table.stop(table.rowOf(filter));
-    const hinted =
-      seeksLast || isInChunks(scan.spec) ? undefined : this.findHintedPosition(sources, scan, starts, lowest, opened);
-    const state: GivenState = {
-      cursor: {
-        phase: seeksLast ? 'locate' : 'scan',
-        ...(hinted ?? { segment: 0, mark: firstMark(scan.spec) }),
-        opened,
-        last: null,
-        frontier: givenFrontier(scan.spec.segments),
-      },
-      pages: [],
-    };
-    return { state, table, refused };
-  }
-
-  /**
-   * Returns where to resume, from the position hint in the continuation with the lowest start. Returns undefined unless
-   * the record at that position is the last one that was classified, or the next one to read.
-   */
-  private findHintedPosition(
-    sources: SliceSources,
-    scan: CompiledScan,
-    starts: readonly RowStart[],
-    lowest: number,
-    opened: ScanCursorState['opened'],
-  ): Pick<ScanCursorState, 'segment' | 'mark'> | undefined {
-    const hint = starts.find(({ start }) => start.at === 'offset' && start.offset === lowest)?.hint;
-    const segment = hint === undefined ? null : (opened[hint.segment] ?? null);
-    if (hint === undefined || segment === null) return undefined;
-    return sources.withSegment(hint.segment, segment, (source) => {
-      if (needsProof(segment, hint.position)) {
-        const mark = provenMark(source, scan.spec.segments[hint.segment]!, hint, lowest);
-        return mark && { segment: hint.segment, mark };
-      }
-      const { cursor } = this;
-      cursor.readAheadBytes = 0;
-      const mark = { position: hint.position, ordinal: -1, previousOffset: -1 };
-      openCursor(cursor, scan.spec, hint.segment, source, segment, mark, lowest);
-      return cursor.startsAtOrBefore(lowest, mark) ? { segment: hint.segment, mark } : undefined;
-    });
   }
 
   /** Returns a prover for position hints (`hint-proof.ts`). It caches, as many filters may stop at one record. */
