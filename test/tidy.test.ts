@@ -148,6 +148,7 @@ const LIBRARY_HOME: Record<string, string> = {
   'smol-toml': 'config',
   snappy: 'segment',
   typebox: 'api',
+  ws: 'http',
   zod: 'cli',
 };
 

@@ -9,6 +9,7 @@ import { resetLargeRecord } from '../src/core/large-record.js';
 import { divideCacheBytes } from '../src/core/limits/compiled-limits.js';
 import { PageMemory } from '../src/core/page-memory.js';
 import { rustRegexEngine } from '../src/engine/filter/text/rust-regex.js';
+import { BatchRunner } from '../src/engine/scan/channel/batch-runner.js';
 import { runChunksTask } from '../src/engine/scan/chunk-slices.js';
 import { compileFirst } from '../src/engine/scan/compile-first.js';
 import { compareDefinitions } from '../src/views/tasks/compare/compare-definitions.js';
@@ -29,12 +30,9 @@ import type { WorkerSetup } from '../src/engine/scan/worker-setup.js';
 import { runFetchTask, runViewTask } from '../src/views/tasks/fetch/fetch-turn.js';
 import { withTransferList } from '../src/views/tasks/fetch/reply-buffers.js';
 import { Stores } from '../src/engine/source/files/store.js';
-import { runBodyTask } from '../src/engine/body/body.js';
+import { BODY_BYTES_PER_MS, runBodyTask } from '../src/engine/body/body.js';
 
 const PROXY_TASK_KINDS: readonly WorkerTask['kind'][] = ['fetch', 'views', 'compare', 'drift', 'filter_fields'];
-
-/** Parsing a request body gets a second for each MiB. The slowest kind, all tiny values, takes a quarter of that. */
-const BODY_BYTES_PER_MS = 1024;
 
 /**
  * Returns the function that runs one task. It logs an unexpected exception and answers with the error code `backend`.
@@ -69,10 +67,12 @@ export function newTaskRunner(
     columns,
     onFault: reportFault,
   });
+  const batches = new BatchRunner(runner);
 
   return (task, largeRecord, extraTime) => {
     resetLargeRecord(largeRecord);
     resetExtraTime(extraTime);
+    batches.lists.sweep();
     try {
       const { schemaCache, compilations } = runner.compiler;
       const isOfListener = PROXY_TASK_KINDS.includes(task.kind);
@@ -80,7 +80,7 @@ export function newTaskRunner(
       schemaCache.learn(task.answers);
       const emptiedBefore = stringsEmptied();
       const { pauses } = compilations;
-      let reply = compileFirst(runner, task) ?? replyTo(task, runner, stores);
+      let reply = compileFirst(runner, task) ?? replyTo(task, runner, batches, stores);
       if ('ok' in reply && compilations.pauses > pauses) reply = { ...reply, paused: true };
       const emptied = stringsEmptied() - emptiedBefore;
       if ('ok' in reply && emptied > 0) reply = { ...reply, emptied };
@@ -92,10 +92,14 @@ export function newTaskRunner(
   };
 }
 
-function replyTo(task: WorkerTask, runner: SliceRunner, stores: Stores): WorkerReply<unknown> {
+function replyTo(task: WorkerTask, runner: SliceRunner, batches: BatchRunner, stores: Stores): WorkerReply<unknown> {
   switch (task.kind) {
     case 'slice':
       return runner.run(task);
+    case 'batches':
+      return { ok: batches.run(task) };
+    case 'joins':
+      return { ok: batches.lists.check(task) };
     case 'chunks':
       return { ok: runChunksTask(runner, task) };
     case 'fetch':

@@ -1,8 +1,8 @@
 /** The members of a request body that stay JSON text, even in MessagePack, so a worker can parse numbers exactly. */
 export const EXACT_BODY_MEMBERS: readonly string[] = ['filter', 'record', 'input_schema', 'output_schema'];
 
-/** The two entries of a diff request. Their `filter` stays JSON text too, as in each entry of `filters`. */
-export const FILTER_HOLDERS: readonly string[] = ['a', 'b'];
+/** The two entries of a diff, and a channel's new filter. Their `filter` stays JSON text too, as in `filters`. */
+export const FILTER_HOLDERS: readonly string[] = ['a', 'b', 'add'];
 
 const EXACT_POINTER = new RegExp(
   `^/(?:(?:filters/\\d+|${FILTER_HOLDERS.join('|')})/filter|${EXACT_BODY_MEMBERS.join('|')})$`,

@@ -1,5 +1,6 @@
 /** All routes of the service, by resource, in the order of the page at `/docs`. */
 import type { RouteGroup } from '../server/http/route.js';
+import { CHANNEL } from '../server/http/routes/channel.js';
 import { COLUMNS } from '../server/http/routes/columns.js';
 import { ACCEPT_GROUP_DRIFT_ROUTE } from '../views/http/routes/accept-drift.js';
 import { CONFIGURE_GROUP_ROUTE } from '../views/http/routes/configure-group.js';
@@ -21,7 +22,7 @@ const AFTER_GROUP_ROUTE: Record<string, RouteGroup['routes']> = {
 
 /** Some routes are added to their groups here, since `src/server` can't import searches or views. */
 export const RESOURCES: readonly RouteGroup[] = [
-  { ...SCANS, routes: [...SCANS.routes, SEARCH] },
+  { ...SCANS, routes: [...SCANS.routes, CHANNEL, SEARCH] },
   TOPICS,
   FILTERS,
   SAVED_FILTERS,

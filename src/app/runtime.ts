@@ -99,7 +99,7 @@ export async function startRuntime<Pool extends TaskPool>(options: RuntimeOption
   const shares = computeMemoryShares(config.memory.max, workers);
   const [busyShards, slowShards] = [new BusyShards(), new SlowShards(timeMaxMs)];
   const admission = createAdmission(
-    { ...config.admission, pageBytes: shares.pageBytes, workers },
+    { ...config.admission, pageBytes: shares.pageBytes, filterBytes: shares.channelFilterBytes, workers },
     {
       onWaiting(waiting, urgent) {
         Atomics.store(turns, TURNS_URGENT, urgent);

@@ -21,6 +21,8 @@ export interface MemoryShares {
   readonly searchBytes: number;
   /** For the caches of one worker, which `core/limits/compiled-limits.ts` divides further. */
   readonly workerCacheBytes: number;
+  /** For the filters of all channels, in one worker. */
+  readonly channelFilterBytes: number;
 }
 
 /** Returns the container's limit. Without one, other programs probably share the machine, so it returns half of that. */
@@ -53,5 +55,6 @@ export function computeMemoryShares(memoryBytes: number, workers: number): Memor
     pageBytes: Math.floor(memoryBytes / 8),
     searchBytes: Math.floor(memoryBytes / 8),
     workerCacheBytes: Math.floor(memoryBytes / 4 / workers),
+    channelFilterBytes: Math.floor(memoryBytes / 4 / workers),
   };
 }

@@ -15,3 +15,10 @@ export function copyBytes(from: Uint8Array, into: Uint8Array, at: number): void 
   // The methods of `Buffer` work on any `Uint8Array`, so no view has to be made.
   Buffer.prototype.fill.call(into, from, at, at + from.length);
 }
+
+/** Copies bytes into memory that all workers can read. */
+export function sharedCopyOf(bytes: Uint8Array): SharedArrayBuffer {
+  const memory = new SharedArrayBuffer(bytes.byteLength);
+  copyBytes(bytes, new Uint8Array(memory), 0);
+  return memory;
+}

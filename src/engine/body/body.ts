@@ -17,6 +17,9 @@ import { readMsgpackBody } from './msgpack-body.js';
 import { bytesIn, SegmentArena } from './segment-room.js';
 import { refuseTooManyValues } from '../../api/too-many-values.js';
 
+/** Parsing a request body gets a second for each MiB. The slowest kind, all tiny values, takes a quarter of that. */
+export const BODY_BYTES_PER_MS = 1024;
+
 /** A worker task that parses a large request body. The body's whole buffer is transferred, unless it is shared. */
 export interface BodyTask {
   readonly kind: 'body';

@@ -70,6 +70,7 @@ class Reader {
   #bodyMember(name: string): unknown {
     const cursor = this.#cursor;
     if (name === 'segments' && cursor.peek() === OPEN_ARRAY) return this.#segments();
+    if (name === 'records' && this.#room.isOfBatch) return this.#segmentMember(name);
     if (name === 'filters' && cursor.peek() === OPEN_ARRAY) return this.#filters();
     if (FILTER_HOLDERS.includes(name)) return this.#filterHolder(1);
     return EXACT_BODY_MEMBERS.includes(name) ? cursor.source(1) : cursor.plain(1);

@@ -107,7 +107,7 @@ class Reader extends MsgpackReader {
       case 'list': {
         this.enter();
         const items =
-          isAt(pointer, LIST_POINTER) && head.length > 0
+          (this.room.isOfBatch ? pointer === '/records' : isAt(pointer, LIST_POINTER)) && head.length > 0
             ? this.records(head.length, pointer)
             : this.items(head.length, pointer);
         this.depth -= 1;

@@ -8,10 +8,14 @@ import { type FramedList, isFramed, type ListReader, RecordLists } from '../segm
 type UncheckedSegment = { bytes?: unknown; records?: unknown } | null;
 
 export class SegmentArena {
-  readonly #lists = new RecordLists();
+  /** True for a channel's batch, whose list is the body's own member `records`, and needs no offsets. */
+  readonly isOfBatch: boolean;
+  readonly #lists: RecordLists;
   #free: Buffer;
 
-  constructor({ buffer, byteOffset, length }: Uint8Array = new Uint8Array(0)) {
+  constructor({ buffer, byteOffset, length }: Uint8Array = new Uint8Array(0), isOfBatch = false) {
+    this.isOfBatch = isOfBatch;
+    this.#lists = new RecordLists(isOfBatch);
     this.#free = Buffer.from(buffer, byteOffset, length);
   }
 

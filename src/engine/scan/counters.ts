@@ -35,6 +35,23 @@ export function noCounters(): SliceCounters {
   };
 }
 
+/** Adds up the counters of several slices. */
+export function sumCounters(slices: readonly SliceCounters[]): SliceCounters {
+  const sum = noCounters();
+  for (const counters of slices) addAll(sum, counters);
+  return sum;
+}
+
+/** Both are records whose members are numbers, or such records again. */
+function addAll(sum: object, more: object): void {
+  const [sums, added] = [sum as Record<string, number>, more as Record<string, number | object>];
+  for (const name in added) {
+    const value = added[name]!;
+    if (typeof value === 'number') addTo(sums, name, value);
+    else addAll((sum as Record<string, object>)[name]!, value);
+  }
+}
+
 /** Adds `by` to the counter called `name`. */
 export function addTo(counts: Record<string, number>, name: string, by: number): void {
   counts[name] = (counts[name] ?? 0) + by;

@@ -1,9 +1,17 @@
 /** What a slice of a sparse scan reports to the main thread. `sparse-reply.ts` collects it. */
 import type { Problem } from '../../core/error-codes.js';
+import { LEFT_OUT_IDS_MAX } from '../../core/limits/page-limits.js';
 import type { LeftOut } from '../../api/page.js';
 import type { LeftOutFrame, OtherFilters } from '../../api/reply-frames.js';
 
 export type LeftOutRecord = LeftOutFrame['records'][number];
+
+/** Adds the filters of `more`, which have left out the same record for the same reason. */
+export function addLeftOutFilters(record: LeftOutRecord, more: LeftOutRecord): void {
+  record.filter_count += more.filter_count;
+  if (record.filter_count <= LEFT_OUT_IDS_MAX) record.ids = record.ids!.concat(more.ids!);
+  else delete record.ids;
+}
 
 /** A filter that doesn't run. `filter` is its index in the request. */
 export interface RefusedFilter {

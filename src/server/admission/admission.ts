@@ -7,6 +7,7 @@
  *
  * Resources that can be held for long, such as slots, have a reserve for quiet shards: those that hold little of them.
  */
+import { CHANNELS_PER_SCAN } from '../../core/limits/channel-limits.js';
 import {
   ADMISSION_QUEUE_MAX,
   FRAMES_COUNTED_AHEAD_BYTES_MAX,
@@ -25,6 +26,8 @@ export interface AdmissionCaps {
   readonly inline_bytes_max: number;
   /** The share of `memory.max` for pages. The default is that of 1 GiB. */
   readonly pageBytes?: number;
+  /** The share of `memory.max` for the filters of channels, in one worker. The default is that of 1 GiB and two workers. */
+  readonly filterBytes?: number;
   /** Slices that run at once: one per worker. */
   readonly workers: number;
 }
@@ -37,6 +40,10 @@ export interface Admission {
   readonly slots: FairSemaphore;
   /** Units: open searches over HTTP, each of which takes slots for its scans. When it is full, it refuses at once. */
   readonly searches: FairSemaphore;
+  /** Units: open channels. They hold no slots, and only their tasks take turns. When it is full, it refuses at once. */
+  readonly channels: FairSemaphore;
+  /** Units: bytes that the filters of all channels take in one worker. One shard leaves an eighth to the others. */
+  readonly filterBytes: FairSemaphore;
   /** Units: requests with a large body, other than scans and searches. A full shard waits. */
   readonly uploads: FairSemaphore;
   /** Units: bytes of large request bodies, and of the segments that are decoded from them. */
@@ -73,12 +80,18 @@ export function createAdmission(caps: AdmissionCaps, turnWatchers?: SemaphoreWat
   const scans = { ...withReserve(caps.scans_total), holdersPerShard: caps.scans_per_shard };
   const tasks = withReserve(ADMISSION_QUEUE_MAX);
   const pages = withReserve(caps.pageBytes ?? 128 * 2 ** 20);
-  // The queue fits every scan, search and upload, every task and a build of columns, so it is never full.
-  const turnsAwaitedMax = 3 * (scans.units + scans.reserve) + tasks.units + tasks.reserve + 1;
+  const channels = withReserve(CHANNELS_PER_SCAN * caps.scans_total);
+  const { filterBytes = 128 * 2 ** 20 } = caps;
+  // The queue fits every scan, search and upload, every task, a build of columns, and for each channel one task of
+  // batches and one of joins for each worker. So it is never full.
+  const ofChannels = (channels.units + channels.reserve) * (caps.workers + 1);
+  const turnsAwaitedMax = 3 * (scans.units + scans.reserve) + tasks.units + tasks.reserve + 1 + ofChannels;
   return {
     callers: caps.scans_per_caller ? new Callers(caps.scans_per_caller) : undefined,
     slots: new FairSemaphore({ ...scans, queuePerShard: caps.queue_per_shard, queue: ADMISSION_QUEUE_MAX }),
     searches: new FairSemaphore({ ...scans, queuePerShard: 0, queue: 0 }),
+    channels: new FairSemaphore({ ...anyShard, ...channels, holdersPerShard: CHANNELS_PER_SCAN * caps.scans_per_shard, queue: 0 }),
+    filterBytes: new FairSemaphore({ ...anyShard, units: filterBytes, unitsPerShard: (filterBytes * 7) / 8, queue: 0 }),
     uploads: new FairSemaphore({ ...scans, queuePerShard: ADMISSION_QUEUE_MAX, queue: ADMISSION_QUEUE_MAX }),
     inlineBytes: new FairSemaphore({
       ...anyShard,

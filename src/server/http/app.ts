@@ -29,6 +29,7 @@ import { registerDocumentPage } from './openapi-page.js';
 import { problemOfError, replyWithProblem } from './problem-reply.js';
 import { routeOptions, type RouteDeps, type RouteGroup } from './route.js';
 import { RequestTrace } from './trace.js';
+import { isHandshake, routeHandshakes } from './upgrades.js';
 
 /** The longest path parameter: a name of 255 bytes with every byte written as `%XX`. */
 const PATH_PART_LENGTH_MAX = 3 * GROUP_NAME_BYTES_MAX;
@@ -72,7 +73,7 @@ export async function buildApp(
     return503OnClosing: false,
     requestTimeout: http.request_timeout,
     keepAliveTimeout: http.idle_timeout,
-    http: connections.serverOptions,
+    http: { ...connections.serverOptions, shouldUpgradeCallback: isHandshake },
     routerOptions: { maxParamLength: PATH_PART_LENGTH_MAX },
     clientErrorHandler: (error, socket) => connections.refuseMalformed(error, socket),
     frameworkErrors: (error, request, reply) => {
@@ -93,6 +94,7 @@ export async function buildApp(
     app.routing(request, reply);
   });
   app.server.on('checkExpectation', app.routing);
+  routeHandshakes(app);
   const traceOf = (request: FastifyRequest, raw: FastifyReply['raw']): RequestTrace => {
     const route = request.routeOptions.config?.route ?? { label: 'other' };
     const trace = new RequestTrace(route, raw, options, (request.params ?? {}) as PathNames);

@@ -68,7 +68,7 @@ export function describeRoute(app: FastifyInstance, route: Route, tag: string, i
   const { id, summary, description, query, body, examples } = route;
   const params = paramsOf(route);
   const isScan = route.countsAs === 'scan';
-  const headers = { ...(body && SHARD_HEADER), ...(isScan && TRACE_HEADER), ...route.headers };
+  const headers = { ...((body !== undefined || isScan) && SHARD_HEADER), ...(isScan && TRACE_HEADER), ...route.headers };
   const problem = (text: string, example: object): object => ({
     description: text,
     headers: { ...RETRY_HEADER, ...(isScan && REQUEST_ID_HEADER) },
@@ -87,7 +87,7 @@ export function describeRoute(app: FastifyInstance, route: Route, tag: string, i
     }),
     ...(body && { consumes: [JSON_TYPE, MSGPACK_TYPE], body: publishSchema(app, { ...body, examples }) }),
     response: {
-      200: {
+      ['isUpgrade' in route.reply ? 101 : 200]: {
         description: route.reply.description,
         ...(isScan && { headers: REQUEST_ID_HEADER }),
         content: contentOf(app, route),
@@ -121,6 +121,7 @@ function securityOf({ access }: Route): Record<string, string[]>[] {
 }
 
 function contentOf(app: FastifyInstance, { reply }: Route): object {
+  if ('isUpgrade' in reply) return {};
   if ('content' in reply) {
     return Object.fromEntries(
       Object.entries(reply.content).map(([type, { schema, isStream, ...examples }]) => [

@@ -70,6 +70,12 @@ interface OwnReply {
   >;
 }
 
+/** The status 101, after which the connection is a WebSocket. */
+interface UpgradeReply {
+  readonly description: string;
+  readonly isUpgrade: true;
+}
+
 interface Declaration<Url extends string, Body extends Schema, Name extends string> extends CountedRoute {
   /** The `operationId`, which generated clients use as a name. */
   readonly id: string;
@@ -87,7 +93,7 @@ interface Declaration<Url extends string, Body extends Schema, Name extends stri
   readonly body?: Body;
   /** Example request bodies, which must work unchanged. `reply.example` is the reply to the first one. */
   readonly examples?: readonly object[];
-  readonly reply: ObjectReply | OwnReply;
+  readonly reply: ObjectReply | OwnReply | UpgradeReply;
   /** Runs before the body is read. */
   before?(call: RouteCall): void | Promise<void>;
   /** Returns the object to send, or nothing if the handler has sent the reply itself. */
@@ -121,8 +127,8 @@ export function route<const Url extends string, Body extends Schema, Name extend
 export function routeOptions(declared: Route, { needsCatalog }: RouteGroup, deps: RouteDeps): RouteOptions {
   const { method, url, access, body: schema, query = {}, reply: form } = declared;
   const isOfGroup = url.includes('/:group');
-  // A GET that doesn't need the catalog is answered from memory, so it belongs to no shard.
-  const hasShard = method !== 'GET' || needsCatalog === true;
+  // A GET that doesn't need the catalog is answered from memory, so it belongs to no shard, unless it upgrades.
+  const hasShard = method !== 'GET' || needsCatalog === true || 'isUpgrade' in form;
   const isLenient = 'isLenient' in form;
   const constants = new Map<ObjectType, string | Uint8Array>();
   const takeInput = (request: FastifyRequest) => {

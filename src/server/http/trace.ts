@@ -85,6 +85,10 @@ export class RequestTrace implements OpenRequest {
   /** The JSON pointer to the part of the request that was refused, for the log. */
   field: string | undefined;
   scan: ScanSummary | undefined;
+  /** The source of a channel, for the log. */
+  channel: { readonly stream: string; readonly topic: string } | undefined;
+  /** True once the connection is a WebSocket. The request then ends when the connection closes. */
+  isUpgraded = false;
   /**
    * The slot of a scan, a search or an upload. It is released when the reply closes, unless the handler has taken it
    * over.
@@ -150,13 +154,14 @@ export class RequestTrace implements OpenRequest {
       this.audit.logRefusal(this.outcome);
       const isWhole = reply.writableFinished && !this.isCut;
       if (!isWhole) disconnected.abort();
-      const outcome = isWhole ? this.outcome : (this.socketProblem?.code ?? 'client_gone');
-      const status = this.socketProblem === undefined ? reply.statusCode : statusOf(this.socketProblem);
+      const outcome = isWhole || this.isUpgraded ? this.outcome : (this.socketProblem?.code ?? 'client_gone');
+      const ownStatus = this.isUpgraded ? 101 : reply.statusCode;
+      const status = this.socketProblem === undefined ? ownStatus : statusOf(this.socketProblem);
       const ms = clock.nowMs() - this.arrivedAtMs;
       const isLate = this.scan?.isLateAt(this.arrivedAtMs + ms) === true;
       metrics.recordRequest(route, outcome);
       // Most refusals take no time, so under overload they would hide how slow the other requests are.
-      if (isLate || status < 400 || status >= 500) metrics.recordLatency(route, ms);
+      if (!this.isUpgraded && (isLate || status < 400 || status >= 500)) metrics.recordLatency(route, ms);
       if (isLate) this.scan!.countLate();
       if (outcome === 'capacity_exhausted') metrics.recordShardRefusal(this.shard);
       const bytes = takeNewBytes(socket);
@@ -222,6 +227,7 @@ export class RequestTrace implements OpenRequest {
       ...(traceId !== undefined && { trace_id: traceId }),
       ...((shard !== DEFAULT_SHARD || this.route === 'scan') && { shard }),
       ...scan?.logged,
+      ...this.channel,
     };
   }
 }

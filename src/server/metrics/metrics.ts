@@ -186,9 +186,15 @@ export class Metrics {
     if (count > 0) this.shards.countRefusedFilters(shard, count);
   }
 
-  /** Counts one finished `POST /v1/scan`. */
+  /** Counts one finished `POST /v1/scan`, or one batch of a channel. */
   recordScan(shard: string, result: ScanResult, requestBytes: number, replyBytes: number): void {
     this.shards.countScan(shard, result, requestBytes, replyBytes);
+  }
+
+  /** Changes the number of open channels, and of their filters. */
+  countChannels(channels: number, filters: number): void {
+    this.gauges.get('channels_open')!.inc(channels);
+    this.gauges.get('channel_filters')!.inc(filters);
   }
 
   /** Counts one `POST /v1/scan` that ended at or after its deadline. */

@@ -138,9 +138,11 @@ export const METRICS = {
   ),
   admission_wait_seconds: histogram('Time that an admitted scan waited for its slot', REQUEST_BUCKETS),
   scans_running: gauge('Scans that hold a slot', { shard: ['other'] }),
+  channels_open: gauge('Open channels'),
+  channel_filters: gauge('Filters on all open channels'),
   shard_refused_total: counter("A shard's requests that got 429", { shard: ['other'] }),
   shard_worker_seconds_total: counter("Time for which a shard's slices and tasks had a worker", { shard: ['other'] }),
-  shard_scans_total: counter("A shard's scans. `invalid` is a status of 400, 413, 415 or 422", {
+  shard_scans_total: counter("A shard's scans, and the batches of its channels. `invalid` is a refused batch, or a status of 400, 413, 415 or 422", {
     shard: ['other'],
     result: SCAN_RESULTS,
   }),
@@ -152,7 +154,7 @@ export const METRICS = {
   shard_reply_bytes_total: counter("Bytes of the replies to a shard's scans, with their HTTP headers", {
     shard: ['other'],
   }),
-  shard_filters_refused_total: counter("Filters that a shard's sparse scans refused, once for each scan", {
+  shard_filters_refused_total: counter("Filters that a shard's channels or sparse scans refused, once for each attempt", {
     shard: ['other'],
   }),
   shard_records_left_out_total: counter(

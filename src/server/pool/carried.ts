@@ -3,18 +3,21 @@
  * (docs/internals/architecture.md). Cloning a page of 64 MiB takes 876 ms; transferring it takes 16. The sender's views
  * are empty afterwards. Pages in shared memory stay where they are.
  */
+import type { BatchesReply } from '../../engine/scan/channel/task.js';
 import type { ChunksReply, ScanState, SliceReply, SliceTask, WorkerReply, WorkerTask } from '../../engine/scan/task.js';
 import { bytesIn } from '../../engine/body/segment-room.js';
 
 /** Returns a task's buffers: the progress table and the open pages, or a request's body. */
 export function taskBuffers(task: WorkerTask): ArrayBuffer[] {
   if (task.kind === 'body') return [task.bytes.buffer].filter(isMovable);
+  if (task.kind === 'batches') return task.progress?.state ? stateBuffers(task.progress.state) : [];
   const state = task.kind === 'slice' ? task.state : task.kind === 'chunks' ? task.jobs[0]!.state : null;
   return state === null ? [] : stateBuffers(state);
 }
 
 /** Returns the shared memory in which a task brings a request's body, or its segments. */
 export function sharedBodyOf(task: WorkerTask): SharedArrayBuffer[] {
+  if (task.kind === 'batches') return [task.bytes.buffer as SharedArrayBuffer];
   const parts = task.kind === 'body' ? [task.bytes, task.room] : 'inline' in task ? task.inline : [];
   return parts
     .map((part) => (ArrayBuffer.isView(part) ? part.buffer : part))
@@ -23,6 +26,7 @@ export function sharedBodyOf(task: WorkerTask): SharedArrayBuffer[] {
 
 /** Returns the encoded filters that a task runs first. Scans that repeat a cached list share one such buffer. */
 export function filtersOf(task: WorkerTask): SharedArrayBuffer | undefined {
+  if (task.kind === 'batches') return task.batches[0]!.lists[task.progress?.list ?? 0]?.memory;
   const packed = 'slice' in task ? task.slice : task;
   if ('scanKey' in packed) return packed.packedFilters ?? packed.spec;
   // SAFETY: the only other tasks with `jobs` are the Kafka proxy's, whose types this file doesn't see. Each job has a spec.
@@ -35,12 +39,17 @@ export function replyBuffers({ kind }: WorkerTask, reply: WorkerReply<unknown>):
   if (kind === 'body') return 'ok' in reply ? bodyBuffers(reply.ok) : [];
   if ('problem' in reply) return reply.paused?.state ? stateBuffers(reply.paused.state) : [];
   if (reply.transfer !== undefined) return reply.transfer;
+  if (kind === 'batches') return batchesBuffers(reply.ok as BatchesReply);
   if (isChunksReply(reply.ok)) return reply.ok.slices.flatMap((one) => (one ? sliceBuffers(one) : []));
   return isSliceReply(reply.ok) ? sliceBuffers(reply.ok) : [];
 }
 
 function bodyBuffers(body: unknown): ArrayBuffer[] {
   return [...new Set(bytesIn(body).map(({ bytes }) => bytes.buffer))].filter(isMovable);
+}
+
+function batchesBuffers({ bytes, progress }: BatchesReply): ArrayBuffer[] {
+  return [bytes.buffer as ArrayBuffer, ...(progress?.state ? stateBuffers(progress.state) : [])];
 }
 
 function sliceBuffers({ pages, state }: SliceReply): ArrayBuffer[] {

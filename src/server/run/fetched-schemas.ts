@@ -264,7 +264,8 @@ function needsSourceOf(filter: FilterTextSpec, id: number): boolean {
   return codec === 'auto' ? id === readerSchema : namedSchemaIds(filter).includes(id);
 }
 
-function checkTotal(given: number, limit: number, unit: string): void {
+/** Throws `too_large` if the filters list more schemas, or more bytes of schemas, than `limit`. */
+export function checkTotal(given: number, limit: number, unit: string): void {
   if (given <= limit) return;
   refuse('too_large', `The filters need more than ${limit} ${unit}. List fewer in \`schema_refs\`.`, { limit, given });
 }

@@ -115,8 +115,8 @@ export class Runner {
     setMaxListeners(0, this.stopping.signal);
   }
 
-  /** The settings that searches and views need. */
-  get settings(): Pick<RunnerOptions, 'scansPerShard' | 'continuationKeys' | 'bounds'> {
+  /** For searches, views and channels, which run tasks of their own. */
+  get settings(): RunnerOptions {
     return this.options;
   }
 

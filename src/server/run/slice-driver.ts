@@ -13,7 +13,7 @@
  */
 import type { FairSemaphore, SemaphoreRefusal } from '../admission/fair-semaphore.js';
 import type { Clock } from '../../core/clock.js';
-import { copyBytes } from '../../core/copy-bytes.js';
+import { sharedCopyOf } from '../../core/copy-bytes.js';
 import { type Problem, Refusal } from '../../core/error-codes.js';
 import { onceForEach } from '../../core/once-for-each.js';
 import type { PageMemory } from '../../core/page-memory.js';
@@ -47,6 +47,8 @@ import type { PageBudget } from './page-budget.js';
 import type { Registries } from './registries.js';
 import type { RunMetrics } from './run-metrics.js';
 import type { ScanObserver } from './scan-observer.js';
+
+export { sharedCopyOf };
 
 /** A scan that is ready for its first slice. */
 export interface PlannedScan {
@@ -284,13 +286,6 @@ export function firstSliceTask({ spec, scanKey, inline, bounds, deadlineAtMs }: 
     bounds,
     deadlineAtMs,
   };
-}
-
-/** Copies bytes into memory that all workers can read. */
-export function sharedCopyOf(bytes: Uint8Array): SharedArrayBuffer {
-  const memory = new SharedArrayBuffer(bytes.byteLength);
-  copyBytes(bytes, new Uint8Array(memory), 0);
-  return memory;
 }
 
 /** Makes a plan's inline segments visible to all workers. A segment is copied only if its memory isn't shared yet. */

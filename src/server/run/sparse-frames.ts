@@ -5,9 +5,8 @@
  * Invariant: `left_out` lists a record once per reason, even if one slice ran some of the filters on that record and
  * the next slice ran the rest.
  */
-import { LEFT_OUT_IDS_MAX } from '../../core/limits/page-limits.js';
 import type { ScanSpec } from '../../engine/scan/plan/spec.js';
-import type { RefusedFilter, SparseSlice } from '../../engine/scan/sparse-slice.js';
+import { addLeftOutFilters, type RefusedFilter, type SparseSlice } from '../../engine/scan/sparse-slice.js';
 import type { LeftOutFrame } from '../../api/reply-frames.js';
 import type { ScanEnd } from './sink.js';
 
@@ -33,7 +32,7 @@ export class SparseFrames {
     for (const record of leftOut) {
       const same = earlier.find(({ offset, reason }) => offset === record.offset && reason === record.reason);
       if (same === undefined) records.push(record);
-      else addFilters(same, record);
+      else addLeftOutFilters(same, record);
     }
     if (isLast) return records;
     const newestOffset = records.at(-1)?.offset;
@@ -57,10 +56,4 @@ export class SparseFrames {
     );
     return { others: { ...progress, matches: named }, refused };
   }
-}
-
-function addFilters(record: LeftOutRecords[number], more: LeftOutRecords[number]): void {
-  record.filter_count += more.filter_count;
-  if (record.filter_count <= LEFT_OUT_IDS_MAX) record.ids = record.ids!.concat(more.ids!);
-  else delete record.ids;
 }

@@ -11,7 +11,7 @@ import type { FilterEntrySpec, ScanSpec } from '../../engine/scan/plan/spec.js';
 import type { FetchedSchemas, WaitLimits } from './fetched-schemas.js';
 import type { Registry } from './registries.js';
 
-const OTHER_REGISTRY =
+export const OTHER_REGISTRY =
   "The filter's `schema_stream` has another schema registry than this scan. Send the filter in another scan, and name " +
   'that broker or store in `registry`.';
 

@@ -123,6 +123,8 @@ export type PackedScan = Pick<SliceTask, 'scanKey' | 'spec' | 'packedFilters'>;
 
 export class ScanCompiler {
   readonly compilations: Compilations;
+  /** By `scanKey`: scans that their owner has compiled, and will delete. No cache holds or evicts them. */
+  readonly pinned = new Map<string, CompiledScan>();
   /** The counters of the latest `prepare`, until `compiled` reports them. */
   private prepared: { readonly scanKey: string; readonly counters: SliceCounters } | undefined;
   private readonly clock: Clock;
@@ -249,6 +251,17 @@ export class ScanCompiler {
     return { ...this.filters.runnableOf(filter, compiled, schemas), canonical: compiled.canonical };
   }
 
+  /** Finds or compiles one entry, for a list that the caller puts together and `link`s. Throws the entry's refusal. */
+  compileEntry(
+    entry: FilterEntrySpec,
+    schemas: SeenSchemas,
+    cost: CompileCost,
+  ): Pick<CompileResult, 'memory'> & { readonly entry: CompiledFilterEntry } {
+    const [key] = finishSteps(filterKeysOf([entry], schemas));
+    const result = this.resultFinder({ filters: [entry], schemas: [] }, schemas, cost)(key!, entry);
+    return { entry: this.checkedEntry(entry, result), memory: result.memory };
+  }
+
   private *decodeScan({ spec: specBytes, packedFilters }: PackedScan, cost: CompileCost): Steps<DecodedScan> {
     const sent = decoded(specBytes) as ScanSpec;
     cost.bytes = decodedBytes(specBytes) + schemaBytes(sent);
@@ -271,7 +284,7 @@ export class ScanCompiler {
 
   private findScan(scanKey: string): CompiledScan | undefined {
     const known = this.scans.get(scanKey);
-    return known && this.findCompiled(known);
+    return known === undefined ? this.pinned.get(scanKey) : this.findCompiled(known);
   }
 
   /** Returns the scan if its list is compiled and its program is still cached. It does no work for each filter. */
@@ -385,7 +398,8 @@ export class ScanCompiler {
     };
   }
 
-  private *link(
+  /** Makes one program of compiled filters. */
+  *link(
     key: string,
     filters: readonly RunnableFilter[],
     schemas: SeenSchemas,

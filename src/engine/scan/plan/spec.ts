@@ -232,6 +232,8 @@ export interface ScanSpec extends FilterSetSpec {
   readonly flushes: boolean;
   /** True if the reply sums up the filters that have nothing unusual to report (`scan/sparse-reply.ts`). */
   readonly isSparse?: true;
+  /** Only in a worker, for a channel: true for a filter that the caller has removed. The reply must not mention it. */
+  readonly isRemoved?: (filter: number) => boolean;
   readonly diagnostic: boolean;
   /** True if the caller may read these records only through its groups (`scan/compile/restricted-scan.ts`). */
   readonly isRestricted?: boolean;

@@ -47,7 +47,7 @@ export interface ListedHeader {
 }
 
 export interface ListedRecord {
-  readonly offset: number;
+  offset: number;
   /** Microseconds, 0 for none. */
   readonly timestamp: number | bigint;
   readonly key: Content | null;

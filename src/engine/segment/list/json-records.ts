@@ -19,7 +19,7 @@ import {
   QUOTE,
 } from './json-cursor.js';
 import { JsonStrings } from './json-strings.js';
-import { parseListedHeader, type ListReader, type UsualRecord } from './record-lists.js';
+import { NO_OFFSET, parseListedHeader, type ListReader, type UsualRecord } from './record-lists.js';
 
 /** A string that is recognised by its bytes, which include its quotes. */
 interface Word {
@@ -82,7 +82,8 @@ export class JsonRecords implements ListReader {
       else if (name === 'headers' && headers === undefined) headers = this.#headers();
       else throw GIVE_UP;
     }
-    if (offset === undefined || offset > OFFSET_MAX || (payload === undefined && !payloadText)) throw GIVE_UP;
+    offset ??= NO_OFFSET;
+    if (offset > OFFSET_MAX || (payload === undefined && !payloadText)) throw GIVE_UP;
     if ((payload && payloadText) || (key && keyText)) throw GIVE_UP;
     const hasBase64 = (payloadBase64 ?? keyBase64 ?? this.#givenHeaders) !== undefined;
     return {

@@ -8,6 +8,7 @@
 import { isUtf8 } from 'node:buffer';
 import { TEXT_KEY_KIND } from '../../../core/record/header-value.js';
 import { type ListedHeader, type ListedRecord, Span } from './frame-writer.js';
+import { NO_OFFSET } from './record-lists.js';
 
 type Scalar = null | boolean | number | Span;
 
@@ -74,7 +75,7 @@ export class PackedRecords {
     }
     if (payload === undefined && !(payloadText instanceof Span)) throw UNUSUAL;
     return {
-      offset: unsigned(offset),
+      offset: offset === undefined ? NO_OFFSET : unsigned(offset),
       timestamp: unsigned(timestamp ?? 0),
       key: bytesOrText(key ?? null, keyText ?? null),
       headers: headers ?? NO_HEADERS,

@@ -37,6 +37,9 @@ export function isFramed(records: unknown): records is FramedList {
   return Array.isArray(records) && 'bytes' in records;
 }
 
+/** Stands for the offset of a record that has none. */
+export const NO_OFFSET = -1;
+
 export interface UsualRecord extends ListedRecord {
   /** The members that were given in base64, as plain values. They may be text by mistake (`UnencodedText`). */
   readonly given?: Members | undefined;
@@ -58,6 +61,12 @@ export interface ListReader {
 export class RecordLists {
   #count = 0;
   #lastOffset = -1;
+  readonly #numbersRecords: boolean;
+
+  /** With `numbersRecords`, a record without an offset gets its index in its list. Otherwise it is refused. */
+  constructor(numbersRecords = false) {
+    this.#numbersRecords = numbersRecords;
+  }
 
   /** Frames the records of the list at `field`, in `buffer` if they fit. */
   frame(field: string, reader: ListReader, buffer: Buffer): FramedList {
@@ -71,7 +80,8 @@ export class RecordLists {
       const usual = reader.usual?.();
       const given = usual === undefined ? reader.plain(index) : usual.given;
       try {
-        const record = usual ?? parseRecord(given);
+        const record = usual ?? parseRecord(given, this.#numbersRecords);
+        if (record.offset === NO_OFFSET) record.offset = this.#numbersRecords ? index : parseOffset(undefined);
         if (given !== undefined) unencoded.note(given as Members);
         this.#checkOrder(record.offset);
         firstTime ||= Number(record.timestamp);
@@ -100,18 +110,22 @@ export class RecordLists {
 }
 
 /** Validates a record. The `field` of a refusal is a JSON pointer relative to the record. */
-function parseRecord(given: unknown): ListedRecord {
+function parseRecord(given: unknown, mayLackOffset: boolean): ListedRecord {
   const record = members(given, '', RECORD_MEMBERS);
   const payload = contentOf(record, '', 'payload', 'payload_text');
   if (payload === undefined)
     refuse('invalid_request', 'A record needs `payload` or `payload_text`. Either may be empty.');
   return {
-    offset: Number(integerOf(record['offset'], 0n, HIGHEST_OFFSET, '/offset', 'offset')),
+    offset: mayLackOffset && record['offset'] === undefined ? NO_OFFSET : parseOffset(record['offset']),
     timestamp: integerOf(record['timestamp'] ?? 0n, 0n, U64_MAX, '/timestamp', 'timestamp'),
     key: contentOf(record, '', 'key', 'key_text') ?? null,
     headers: headersIn(record, '').map(parseListedHeader),
     payload,
   };
+}
+
+function parseOffset(given: unknown): number {
+  return Number(integerOf(given, 0n, HIGHEST_OFFSET, '/offset', 'offset'));
 }
 
 /** Validates a header. It accepts `key_kind`, so that the records of a scan's reply can be sent back unchanged. */

@@ -5,6 +5,7 @@
 export const READING_ROUTES: ReadonlySet<string> = new Set([
   'scan',
   'streamScan',
+  'openChannel',
   'search',
   'listFields',
   'previewFilter',
