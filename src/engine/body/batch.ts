@@ -11,7 +11,9 @@ const FIELD = '/records';
 /** Returns the batch's frames, in `room` if they fit. The message must be an object with the member `records`. */
 export function readBatch(bytes: Uint8Array, isMsgpack: boolean, room: Uint8Array): Uint8Array {
   const newArena = (): SegmentArena => new SegmentArena(room, true);
-  const body = isMsgpack ? readMsgpackBody(bytes, newArena()) : (readJsonFast(bytes, newArena()) ?? readJsonBody(bytes));
+  const body = isMsgpack
+    ? readMsgpackBody(bytes, newArena())
+    : (readJsonFast(bytes, newArena()) ?? readJsonBody(bytes));
   const { records } = body as { readonly records: unknown };
   if (Object.keys(body as object).length > 1) refuseMembers();
   if (isFramed(records)) return records.bytes;

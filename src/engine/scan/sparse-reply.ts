@@ -27,6 +27,7 @@ export class SparseReply {
 
   /** Notes that a filter has left out the record at `offset` for a reason other than not matching, such as a fault. */
   noteLeftOut(filter: number, offset: number, reason: Reason): void {
+    if (this.#spec.isRemoved?.(filter) === true) return;
     let record = this.#newestLeftOut[reason];
     if (record?.offset !== offset) {
       record = this.#newestLeftOut[reason] = { offset, reason: REASON_NAMES[reason], filter_count: 0, ids: [] };

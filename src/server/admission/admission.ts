@@ -90,7 +90,12 @@ export function createAdmission(caps: AdmissionCaps, turnWatchers?: SemaphoreWat
     callers: caps.scans_per_caller ? new Callers(caps.scans_per_caller) : undefined,
     slots: new FairSemaphore({ ...scans, queuePerShard: caps.queue_per_shard, queue: ADMISSION_QUEUE_MAX }),
     searches: new FairSemaphore({ ...scans, queuePerShard: 0, queue: 0 }),
-    channels: new FairSemaphore({ ...anyShard, ...channels, holdersPerShard: CHANNELS_PER_SCAN * caps.scans_per_shard, queue: 0 }),
+    channels: new FairSemaphore({
+      ...anyShard,
+      ...channels,
+      holdersPerShard: CHANNELS_PER_SCAN * caps.scans_per_shard,
+      queue: 0,
+    }),
     filterBytes: new FairSemaphore({ ...anyShard, units: filterBytes, unitsPerShard: (filterBytes * 7) / 8, queue: 0 }),
     uploads: new FairSemaphore({ ...scans, queuePerShard: ADMISSION_QUEUE_MAX, queue: ADMISSION_QUEUE_MAX }),
     inlineBytes: new FairSemaphore({

@@ -24,7 +24,11 @@ const CLOSINGS = {
   renewed: { code: 1001, outcome: 'ok', reason: 'Your grants or the TLS settings have changed. Connect again.' },
   revoked: { code: 1008, outcome: 'forbidden', reason: 'Your API key or token no longer allows this channel.' },
   tooLarge: { code: 1009, outcome: 'too_large', reason: 'The message is too large. Send smaller batches.' },
-  fault: { code: 1011, outcome: 'backend', reason: "The channel can't go on. See the service's log, and connect again." },
+  fault: {
+    code: 1011,
+    outcome: 'backend',
+    reason: "The channel can't go on. See the service's log, and connect again.",
+  },
   slowMessage: { code: 1011, outcome: 'client_gone', reason: 'A message took longer than http.request_timeout.' },
   unread: { code: 1011, outcome: 'client_gone', reason: 'No reply was read within http.reply_timeout.' },
   silent: { code: 1011, outcome: 'client_gone', reason: 'No ping was answered.' },

@@ -68,7 +68,11 @@ export function describeRoute(app: FastifyInstance, route: Route, tag: string, i
   const { id, summary, description, query, body, examples } = route;
   const params = paramsOf(route);
   const isScan = route.countsAs === 'scan';
-  const headers = { ...((body !== undefined || isScan) && SHARD_HEADER), ...(isScan && TRACE_HEADER), ...route.headers };
+  const headers = {
+    ...((body !== undefined || isScan) && SHARD_HEADER),
+    ...(isScan && TRACE_HEADER),
+    ...route.headers,
+  };
   const problem = (text: string, example: object): object => ({
     description: text,
     headers: { ...RETRY_HEADER, ...(isScan && REQUEST_ID_HEADER) },

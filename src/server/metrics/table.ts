@@ -142,10 +142,13 @@ export const METRICS = {
   channel_filters: gauge('Filters on all open channels'),
   shard_refused_total: counter("A shard's requests that got 429", { shard: ['other'] }),
   shard_worker_seconds_total: counter("Time for which a shard's slices and tasks had a worker", { shard: ['other'] }),
-  shard_scans_total: counter("A shard's scans, and the batches of its channels. `invalid` is a refused batch, or a status of 400, 413, 415 or 422", {
-    shard: ['other'],
-    result: SCAN_RESULTS,
-  }),
+  shard_scans_total: counter(
+    "A shard's scans, and the batches of its channels. `invalid` is a refused batch, or a status of 400, 413, 415 or 422",
+    {
+      shard: ['other'],
+      result: SCAN_RESULTS,
+    },
+  ),
   shard_scans_late_total: counter(
     "A shard's scans without a group that ended at or after their deadline, with any status",
     { shard: ['other'] },
@@ -154,9 +157,12 @@ export const METRICS = {
   shard_reply_bytes_total: counter("Bytes of the replies to a shard's scans, with their HTTP headers", {
     shard: ['other'],
   }),
-  shard_filters_refused_total: counter("Filters that a shard's channels or sparse scans refused, once for each attempt", {
-    shard: ['other'],
-  }),
+  shard_filters_refused_total: counter(
+    "Filters that a shard's channels or sparse scans refused, once for each attempt",
+    {
+      shard: ['other'],
+    },
+  ),
   shard_records_left_out_total: counter(
     "Record and filter pairs that a shard's scans without a group left out although the filter did not reject them",
     { shard: [], reason: [] },

@@ -48,8 +48,6 @@ import type { Registries } from './registries.js';
 import type { RunMetrics } from './run-metrics.js';
 import type { ScanObserver } from './scan-observer.js';
 
-export { sharedCopyOf };
-
 /** A scan that is ready for its first slice. */
 export interface PlannedScan {
   readonly spec: ScanSpec;

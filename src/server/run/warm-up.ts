@@ -8,7 +8,8 @@ import { planSegments } from '../../engine/scan/plan/plan-segments.js';
 import { planScan } from '../../engine/scan/plan/plan.js';
 import { locateSegments } from '../../engine/scan/plan/query.js';
 import type { SliceTask } from '../../engine/scan/task.js';
-import { firstSliceTask, sharedCopyOf } from './slice-driver.js';
+import { firstSliceTask } from './slice-driver.js';
+import { sharedCopyOf } from '../../core/copy-bytes.js';
 
 const NAME = 'warm-up';
 const FILTER = '{"v":1,"evaluator_version":1,"expr":{"present":"a"},"codec":"json"}';

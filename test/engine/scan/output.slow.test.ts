@@ -2,7 +2,7 @@
 import { gzipSync } from 'node:zlib';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { FAULT, MALFORMED, outcome } from '../../../src/core/record/verdict.js';
-import { sharedCopyOf } from '../../../src/server/run/slice-driver.js';
+import { sharedCopyOf } from '../../../src/core/copy-bytes.js';
 import { describeRecords } from '../../../src/engine/scan/describe/describe-records.js';
 import { Output } from '../../../src/engine/scan/output.js';
 import { partsOf, type PlainPage, recordsOf } from '../../../src/engine/scan/pages/plain-page.js';

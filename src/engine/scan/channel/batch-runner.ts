@@ -98,7 +98,12 @@ export class BatchRunner {
     }
   }
 
-  #judge(turn: Turn, { lists }: Batch, frames: Uint8Array, given?: BatchProgress): BatchReply | BatchProgress | Problem {
+  #judge(
+    turn: Turn,
+    { lists }: Batch,
+    frames: Uint8Array,
+    given?: BatchProgress,
+  ): BatchReply | BatchProgress | Problem {
     const runner = this.#runner;
     const { bounds } = turn.task;
     const findings = new Findings(given);
@@ -107,7 +112,13 @@ export class BatchRunner {
     let state: ScanState | null = given?.state ?? null;
     const pause = (): BatchProgress => {
       const { replyBytes } = findings;
-      return { frames: given?.frames ?? new Uint8Array(sharedCopyOf(frames)), list, state, found: findings.save(), replyBytes };
+      return {
+        frames: given?.frames ?? new Uint8Array(sharedCopyOf(frames)),
+        list,
+        state,
+        found: findings.save(),
+        replyBytes,
+      };
     };
     while (list < lists.length && frames.length > 0) {
       const version = lists[list]!;

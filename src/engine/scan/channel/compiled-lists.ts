@@ -66,7 +66,11 @@ export class CompiledLists {
    * Returns the compiled list, whose `key` is then the `scanKey` of its slices. Returns undefined if `isSliceOver` came
    * first, and the next call goes on compiling. Adds the cost to `counters`.
    */
-  prepare({ key, memory }: ListVersion, isSliceOver: () => boolean, counters: SliceCounters[]): CompiledList | undefined {
+  prepare(
+    { key, memory }: ListVersion,
+    isSliceOver: () => boolean,
+    counters: SliceCounters[],
+  ): CompiledList | undefined {
     const known = this.#lists.get(key);
     if (known !== undefined) return known;
     const start = (cost: CompileCost): Steps<void> => this.#compile(key, new PackedList(memory), cost);
@@ -134,7 +138,7 @@ export class CompiledLists {
       const isOwn = scan.spec.requestId === requestId;
       if (old.status === LIST_CLOSED || (isOwn && old.status !== LIST_IN_USE)) this.#drop(key);
       if (!isOwn || old.serials.at(-1)! < serials[0]!) continue;
-      for (let from = 0, to = 0; from < old.count && to < count; ) {
+      for (let from = 0, to = 0; from < old.count && to < count;) {
         if (old.serials[from]! < serials[to]!) from += 1;
         else if (old.serials[from]! > serials[to]!) to += 1;
         else [filters[to], entries[to++]] = [scan.spec.filters[from]!, scan.entries[from++]!];

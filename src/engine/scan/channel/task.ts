@@ -31,7 +31,9 @@ export interface JoinsTask {
 }
 
 /** `bytes` is the estimated memory of the filter in one worker. */
-export type JoinResult = { readonly bytes: number; readonly warnings: readonly Warning[] } | { readonly problem: Problem };
+export type JoinResult =
+  | { readonly bytes: number; readonly warnings: readonly Warning[] }
+  | { readonly problem: Problem };
 
 /** A list of filters as it is at one place in the order of a channel's messages. */
 export interface ListVersion {

@@ -17,7 +17,7 @@ import type { QueryFilter, ScanQuery } from './query.js';
 import type { FilterEntrySpec, ScanSpec, SegmentSpec, StartSpec } from './spec.js';
 
 /** In UTF-8 bytes. The request's schema can only count characters. */
-const FILTER_ID_BYTES_MAX = 128;
+export const FILTER_ID_BYTES_MAX = 128;
 
 const REQUEST_START = '/start';
 

@@ -97,7 +97,12 @@ export class ChangeReader {
       const filter = sent ?? (await this.#resolve(add));
       if (options.registries.choose({ ...place, registry: registryName }, rights, [filter]) !== registry)
         refuse('invalid_request', OTHER_REGISTRY, { field: filter.pointer });
-      const own = await checkNamedSchemas({ filters: [filter], schemas: [], isAllSent: true }, rights, registry, limits);
+      const own = await checkNamedSchemas(
+        { filters: [filter], schemas: [], isAllSent: true },
+        rights,
+        registry,
+        limits,
+      );
       const schemas = (await registry.fetched?.complete([], [filter], limits)) ?? [];
       // As in a scan, records may refer to the schemas that a saved filter lists.
       if (own !== undefined)
@@ -169,7 +174,10 @@ function namesSchemas(filter: ChannelFilter): boolean {
 function changeOf({ filter, schemas }: Join, result: JoinResult): Change {
   if ('problem' in result) return { problem: result.problem, isOfFilter: true };
   const packed = Buffer.from(packedForThread(filter));
-  return { add: { id: filter.id, packed, memoryBytes: result.bytes + packed.length, schemas }, warnings: result.warnings };
+  return {
+    add: { id: filter.id, packed, memoryBytes: result.bytes + packed.length, schemas },
+    warnings: result.warnings,
+  };
 }
 
 async function retryingLosses<Result>(run: (losses: number) => Promise<Result>): Promise<Result> {

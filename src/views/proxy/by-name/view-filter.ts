@@ -19,7 +19,7 @@ import type { ResolvedEntry } from '../../../engine/scan/plan/plan-resolved.js';
 import type { LogChunk, RecordFault } from '../../../engine/source/log-chunk.js';
 import type { FetchedSchemas, MetSchemas } from '../../../server/run/fetched-schemas.js';
 import type { FirstMatch, MatchFinder } from '../../status/match-cursor.js';
-import { sharedCopyOf } from '../../../server/run/slice-driver.js';
+import { sharedCopyOf } from '../../../core/copy-bytes.js';
 import type { CostlyRecords } from '../passes/costly-records.js';
 import { type PlannedFilter, PlannedFilters } from '../passes/planned-filters.js';
 import { Unjudged } from '../passes/unjudged.js';

@@ -24,7 +24,7 @@ import {
   SHARE_FAULTS_MAX,
 } from '../../../core/limits/fetch-limits.js';
 import { RecentlyUsed } from '../../../core/recently-used.js';
-import { sharedCopyOf } from '../../../server/run/slice-driver.js';
+import { sharedCopyOf } from '../../../core/copy-bytes.js';
 import type { FetchFilterRequest } from '../passes/filter-request.js';
 import type { FetchCall } from '../exchange.js';
 import { problemWait, schemaWait, type Stop, stopOf } from './group-stops.js';

@@ -17,7 +17,7 @@ import { FetchedBatches, type Marker, PROGRESS_BATCH_BYTES } from '../../../conn
 import type { Problem } from '../../../core/error-codes.js';
 import type { CostlyRecordProbe, FetchPassEnd, OwnerTerms } from '../../tasks/fetch/fetch-task.js';
 import type { MetSchemas } from '../../../server/run/fetched-schemas.js';
-import { sharedCopyOf } from '../../../server/run/slice-driver.js';
+import { sharedCopyOf } from '../../../core/copy-bytes.js';
 import type { FilterPosition } from './costly-records.js';
 import type { PlannedFilter } from './planned-filters.js';
 import type { FilterResult, FetchFilterRequest } from './filter-request.js';

@@ -7,7 +7,7 @@ import { planResolvedFilter, type ResolvedEntry, tableTermsOf } from '../../../e
 import type { FilterSetSpec, FilterSpec, SchemaSpec } from '../../../engine/scan/plan/spec.js';
 import { packedForThread } from '../../../api/msgpack.js';
 import type { FetchedSchemas } from '../../../server/run/fetched-schemas.js';
-import { sharedCopyOf } from '../../../server/run/slice-driver.js';
+import { sharedCopyOf } from '../../../core/copy-bytes.js';
 
 /** Filters in the form that workers compile and cache. */
 export interface FetchProgram {

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { type Problem, Refusal } from '../../../../src/core/error-codes.js';
 import { REJECTED, SELECTED, verdictOf } from '../../../../src/core/record/verdict.js';
-import { sharedCopyOf } from '../../../../src/server/run/slice-driver.js';
+import { sharedCopyOf } from '../../../../src/core/copy-bytes.js';
 import type { CompiledScan } from '../../../../src/engine/scan/compile/compile.js';
 import { ScanWarnings } from '../../../../src/engine/scan/compile/scan-warnings.js';
 import { noCounters } from '../../../../src/engine/scan/counters.js';

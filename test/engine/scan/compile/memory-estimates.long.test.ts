@@ -1,7 +1,7 @@
 /** The caches of compiled filters are bounded by estimates, so those must follow the real heap. */
 import { expect, it } from 'vitest';
 import { NEW_PROGRAMS_SHARE, PROGRAMS_BYTES_MAX } from '../../../../src/core/limits/compiled-limits.js';
-import { sharedCopyOf } from '../../../../src/server/run/slice-driver.js';
+import { sharedCopyOf } from '../../../../src/core/copy-bytes.js';
 import { filterMemory, programBytes } from '../../../../src/engine/scan/compile/compiled-memory.js';
 import { noCounters } from '../../../../src/engine/scan/counters.js';
 import { planFilterText } from '../../../../src/engine/scan/plan/plan-filter.js';

@@ -1,6 +1,6 @@
 /** A request for the next page reuses what the worker prepared for the one before, unless anything else has changed. */
 import { expect, it } from 'vitest';
-import { sharedCopyOf } from '../../../../src/server/run/slice-driver.js';
+import { sharedCopyOf } from '../../../../src/core/copy-bytes.js';
 import { bindingOf } from '../../../../src/engine/scan/compile/binding.js';
 import { noCounters } from '../../../../src/engine/scan/counters.js';
 import type { FilterEntrySpec, ScanSpec } from '../../../../src/engine/scan/plan/spec.js';

@@ -4,7 +4,7 @@ import type { Definition } from '../../../../src/server/catalog/catalog.js';
 import { Refusal } from '../../../../src/core/error-codes.js';
 import { Hasher } from '../../../../src/engine/rewrite/hash.js';
 import { Splice } from '../../../../src/engine/rewrite/splice.js';
-import { sharedCopyOf } from '../../../../src/server/run/slice-driver.js';
+import { sharedCopyOf } from '../../../../src/core/copy-bytes.js';
 import { partsOf, recordsOf } from '../../../../src/engine/scan/pages/plain-page.js';
 import type { SliceRunner } from '../../../../src/engine/scan/slice.js';
 import { CONTROL_CELLS } from '../../../../src/engine/scan/task.js';
