@@ -42,7 +42,7 @@ export interface Admission {
   readonly searches: FairSemaphore;
   /** Units: open channels. They hold no slots, and only their tasks take turns. When it is full, it refuses at once. */
   readonly channels: FairSemaphore;
-  /** Units: bytes that the filters of all channels take in one worker. One shard leaves an eighth to the others. */
+  /** Units: bytes that the filters of all channels take in one worker. The reserve is for shards with few. */
   readonly filterBytes: FairSemaphore;
   /** Units: requests with a large body, other than scans and searches. A full shard waits. */
   readonly uploads: FairSemaphore;
@@ -82,6 +82,7 @@ export function createAdmission(caps: AdmissionCaps, turnWatchers?: SemaphoreWat
   const pages = withReserve(caps.pageBytes ?? 128 * 2 ** 20);
   const channels = withReserve(CHANNELS_PER_SCAN * caps.scans_total);
   const { filterBytes = 128 * 2 ** 20 } = caps;
+  const filterReserve = Math.floor(filterBytes / 8);
   // The queue fits every scan, search and upload, every task, a build of columns, and for each channel one task of
   // batches and one of joins for each worker. So it is never full.
   const ofChannels = (channels.units + channels.reserve) * (caps.workers + 1);
@@ -96,7 +97,12 @@ export function createAdmission(caps: AdmissionCaps, turnWatchers?: SemaphoreWat
       holdersPerShard: CHANNELS_PER_SCAN * caps.scans_per_shard,
       queue: 0,
     }),
-    filterBytes: new FairSemaphore({ ...anyShard, units: filterBytes, unitsPerShard: (filterBytes * 7) / 8, queue: 0 }),
+    filterBytes: new FairSemaphore({
+      ...anyShard,
+      units: filterBytes - filterReserve,
+      reserve: filterReserve,
+      queue: 0,
+    }),
     uploads: new FairSemaphore({ ...scans, queuePerShard: ADMISSION_QUEUE_MAX, queue: ADMISSION_QUEUE_MAX }),
     inlineBytes: new FairSemaphore({
       ...anyShard,

@@ -174,6 +174,11 @@ export class FairSemaphore {
     return this.shards.get(shard)?.holders ?? 0;
   }
 
+  /** True if the shard holds so little that it may use the reserve. */
+  isQuiet(shard: string): boolean {
+    return (this.shards.get(shard)?.units ?? 0) < this.caps.units * QUIET_SHARE;
+  }
+
   /** True if permits have grown beyond the units of this shard, or beyond those of all shards and the reserve. */
   isOverdrawn(shard: string): boolean {
     const { units, unitsPerShard = Infinity } = this.caps;

@@ -94,7 +94,7 @@ export function describeRoute(app: FastifyInstance, route: Route, tag: string, i
       ['isUpgrade' in route.reply ? 101 : 200]: {
         description: route.reply.description,
         ...(isScan && { headers: REQUEST_ID_HEADER }),
-        content: contentOf(app, route),
+        ...('isUpgrade' in route.reply ? { type: 'null' } : { content: contentOf(app, route.reply) }),
       },
       '4XX': problem('The request was refused. `detail` says why.', BAD_REQUEST),
       '5XX': problem('The service could not answer. `retryable` says whether to try again.', UNAVAILABLE),
@@ -124,8 +124,7 @@ function securityOf({ access }: Route): Record<string, string[]>[] {
   return access === 'known' ? [{ caller: [] }] : acceptedPermissions(access).map((one) => ({ caller: [one] }));
 }
 
-function contentOf(app: FastifyInstance, { reply }: Route): object {
-  if ('isUpgrade' in reply) return {};
+function contentOf(app: FastifyInstance, reply: Exclude<Route['reply'], { isUpgrade: true }>): object {
   if ('content' in reply) {
     return Object.fromEntries(
       Object.entries(reply.content).map(([type, { schema, isStream, ...examples }]) => [

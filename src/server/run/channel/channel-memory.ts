@@ -71,7 +71,8 @@ export class ChannelMemory {
   countFilters(bytesBefore: number, bytes: number): void {
     const { filterBytes } = this.#scope.options.admission;
     this.#count(filterBytes, bytes);
-    if (bytes <= bytesBefore || !filterBytes.isOverdrawn(this.#scope.shard)) return;
+    if (bytes <= bytesBefore || filterBytes.used <= filterBytes.units) return;
+    if (filterBytes.isQuiet(this.#scope.shard) && !filterBytes.isOverdrawn(this.#scope.shard)) return;
     this.#count(filterBytes, bytesBefore);
     refuse('too_large', NO_MEMORY, { field: '/add' });
   }
