@@ -2,7 +2,7 @@
  * Computes digests, as lower-case hex. A digest identifies a filter or a schema; detecting corruption is the job of a
  * checksum.
  */
-import { createHash } from 'node:crypto';
+import { createHash, hash } from 'node:crypto';
 
 /**
  * SHA-256 over the domain name, one zero byte and the UTF-8 of the text, in lower-case hex (64 characters).
@@ -11,12 +11,12 @@ import { createHash } from 'node:crypto';
  * (docs/contract/laser-filter.md §1).
  */
 export function domainDigest(domain: string, text: string): string {
-  return createHash('sha256').update(`${domain}\0${text}`, 'utf8').digest('hex');
+  return hash('sha256', `${domain}\0${text}`);
 }
 
 /** SHA-256 over the domain name, one zero byte and the parts one after another, in lower-case hex. */
 export function bytesDigest(domain: string, parts: readonly Uint8Array[]): string {
-  const hash = createHash('sha256').update(`${domain}\0`, 'utf8');
-  for (const part of parts) hash.update(part);
-  return hash.digest('hex');
+  const digest = createHash('sha256').update(`${domain}\0`, 'utf8');
+  for (const part of parts) digest.update(part);
+  return digest.digest('hex');
 }

@@ -147,6 +147,9 @@ const FORM_DOUBLE = 2;
 /** A literal under the `doubles` rule: integers are rounded to doubles before they are compared with it. */
 const FORM_ROUNDED = 3;
 
+const encoder = new TextEncoder();
+const NO_BYTES = new Uint8Array(0);
+
 /**
  * A literal prepared once, when its filter is compiled.
  *
@@ -180,7 +183,7 @@ export class CompareLiteral {
     this.negative = integer < 0n;
     this.high = Number(BigInt.asUintN(64, integer) >> 32n);
     this.low = Number(BigInt.asUintN(32, integer));
-    this.bytes = new TextEncoder().encode(literal.kind === 'string' ? literal.value : '');
+    this.bytes = literal.kind === 'string' ? encoder.encode(literal.value) : NO_BYTES;
   }
 
   /** Returns true if the `spelled` rule applies and exactly one of the slot and the literal is a double. */

@@ -225,8 +225,10 @@ export interface LoweredFilter {
   readonly readsRawBytes?: true;
   readonly root: Predicate;
   /** Each node's range in the filter's text, for a language that is not JSON. Not determined by the digest. */
-  readonly spans?: ReadonlyMap<Predicate, Span>;
+  readonly spans?: Spans;
 }
+
+export type Spans = Pick<ReadonlyMap<Predicate, Span>, 'get' | 'has' | 'values'>;
 
 /** The properties of an `as_table` view that affect its verdicts. They are not part of any digest. */
 export interface TableTerms {

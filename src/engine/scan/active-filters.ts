@@ -49,7 +49,9 @@ const LAST_FINGERPRINT = 9;
 const LAST_TIMESTAMP = 10;
 /** Those of RECORDS that weren't validated. */
 const UNVALIDATED = 11;
-const CELLS = 12;
+
+/** PERF: a thread runs one slice at a time, and a new array would take a twentieth of a small slice. */
+const PASS = new Float64Array(UNVALIDATED + 1);
 
 /** What a slice knows about a row, beside the row's cells. */
 class RowState {
@@ -97,7 +99,7 @@ export class ActiveFilters {
   private readonly table: ProgressTable;
   /** By row. */
   private readonly states: RowState[] = [];
-  private readonly pass = new Float64Array(CELLS);
+  private readonly pass = PASS.fill(0);
   readonly waiting: WaitingFilters;
 
   /** `pages` are the reply pages that the previous slice left open. */

@@ -44,6 +44,8 @@ function summarize({ spec, entries }: CompiledScan): ListSummary {
 function startKeyOf({ start, resolved }: FilterEntrySpec): string | false {
   if (resolved?.group !== undefined || start.at === 'continue') return false;
   if (start.at === 'timestamp' && !isStartOfRequest(start)) return false;
-  const value = start.at === 'offset' ? start.offset : start.at === 'timestamp' ? start.timestamp : '';
-  return `${isStartOfRequest(start)} ${start.at} ${value}`;
+  const key =
+    start.at === 'offset' ? String(start.offset) : start.at === 'timestamp' ? `${start.timestamp} µs` : start.at;
+  // A scan of a cached list replaces the request's start, so an entry's own start may only look the same.
+  return isStartOfRequest(start) ? key : `own ${key}`;
 }

@@ -91,9 +91,8 @@ export function compareTest(source: SlotSource, slot: number, leaf: CompareLeaf,
   const comparison = comparisonOf(leaf, source.texts, null);
   const typed = new TypedComparison(source.texts, leaf, comparison, readTyped);
   const { undecided, literals } = leaf;
-  const [literal] = literals;
-  if (leaf.op === 'eq' && literal?.kind === 'string') {
-    return textEqualityTest(source, slot, new TextEncoder().encode(literal.value), comparison, typed, undecided);
+  if (leaf.op === 'eq' && literals[0]?.kind === 'string' && comparison instanceof Comparison) {
+    return textEqualityTest(source, slot, comparison.literal.bytes, comparison, typed, undecided);
   }
   const { slots } = source;
   const { kinds } = slots;
@@ -237,7 +236,7 @@ function operandOf(literal: Literal): Operand {
 class Comparison implements ValueComparison {
   private readonly texts: Texts;
   private readonly op: OpCode;
-  private readonly literal: CompareLiteral;
+  readonly literal: CompareLiteral;
   private readonly whole: CellTest | null;
   private readonly undecided: Undecided;
   /** For `contains` and `prefix` on text. */

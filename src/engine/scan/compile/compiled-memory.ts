@@ -15,8 +15,8 @@ export interface FilterMemory {
   readonly linkedBytes: number;
 }
 
-const COMPILED = { filter: 1700, leaf: 1200, term: 170, literal: 100, character: 5, rewriter: 8000 };
-const LINKED = { program: 32_000, filter: 1500, leaf: 1200, term: 350, literal: 450, character: 5, table: 4500 };
+const COMPILED = { filter: 2000, leaf: 250, term: 250, literal: 110, character: 4, rewriter: 9000 };
+const LINKED = { program: 32_000, filter: 1100, leaf: 350, term: 400, literal: 600, character: 2, table: 4500 };
 const DECODED = { entry: 500, packedByte: 2 };
 
 /** A compiled schema takes about this many times the size of its source. */

@@ -61,6 +61,8 @@ export class FilterCompiler {
   private readonly regex: RegexEngine;
   private readonly hiding: Hiding;
   private readonly limits: EvaluationLimits;
+  /** Most filters have the options of the one before, and then share its string. */
+  private lastOptions = '';
 
   constructor(regex: RegexEngine, hiding: Hiding, limits: EvaluationLimits, cacheBytesMax: number) {
     this.cache = new RecentlyUsed(Infinity, cacheBytesMax);
@@ -131,11 +133,13 @@ export class FilterCompiler {
     { lowered, digest, formerDigest }: CompiledFilter,
     schemas: SeenSchemas,
   ): RunnableFilter {
+    const options = JSON.stringify([...optionsOf(filter, lowered, schemas), ...this.hiding.secretOptions(filter)]);
+    if (options !== this.lastOptions) this.lastOptions = options;
     return {
       lowered: withValidation(filter, lowered),
       digest,
       formerDigest,
-      options: JSON.stringify([...optionsOf(filter, lowered, schemas), ...this.hiding.secretOptions(filter)]),
+      options: this.lastOptions,
       table: lowered.asTable && new TableRewriter({ filter: lowered, finder: schemas, limits: this.limits }),
       rewriter: this.hiding.rewriterOf(filter, lowered, schemas),
       deliversFaults: filter.deliversFaults,

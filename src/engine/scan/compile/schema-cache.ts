@@ -174,6 +174,7 @@ export class SchemaCache {
 
   /** Returns the names that gave SCHEMA_PENDING since the last call, in the order in which they were met. */
   takeWanted(): SchemaName[] {
+    if (!this.hasWanted) return [];
     const names = [...this.wanted];
     this.wanted.clear();
     return names;

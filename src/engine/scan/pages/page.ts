@@ -33,6 +33,10 @@ const PAGE_RECORDS_FIRST = 4;
 /** Array elements per record in `recordIndex`. */
 const RECORD_INDEX_CELLS = 2;
 
+/** PERF: making two empty arrays for each page would take a fifth of the time of a filter with one match. */
+const NO_BYTES = new Uint8Array(0);
+const NO_CELLS = new Float64Array(0);
+
 /** Array elements per record in `faults`. */
 const FAULT_CELLS = 2;
 
@@ -73,6 +77,8 @@ export class OpenPage {
   readonly runs: CountedRun[];
   /** The records that were dropped as `too_large`, if any. */
   tooLargeOffsets: number[] | undefined;
+  /** Only for `offsets`, in place of `recordIndex`. A sparse reply takes this array as it is. */
+  private readonly listedOffsets: number[] | undefined;
   /** Two cells per record: its offset, and where it starts in `bytes`. */
   private recordIndex: Float64Array<ArrayBuffer>;
   private batch: OpenBatch | undefined;
@@ -90,13 +96,13 @@ export class OpenPage {
     this.form = form;
     this.batches = batches;
     this.buffers = buffers;
-    // Even an empty page needs its own buffer, because a buffer can be transferred only once.
-    this.buffer = state?.bytes ?? new Uint8Array(0);
+    this.buffer = state?.bytes ?? NO_BYTES;
     this.bytesUsed = state?.bytesUsed ?? 0;
     this.recordCount = state?.recordCount ?? 0;
     this.runs = state?.runs ?? [];
     this.tooLargeOffsets = state?.tooLargeOffsets;
-    this.recordIndex = state?.places ?? new Float64Array(0);
+    this.recordIndex = state?.places ?? NO_CELLS;
+    if (form === 'offsets') this.listedOffsets = state === null ? [] : Array.from(state.places);
     this.batch = state?.batch;
     this.faults = state?.unevaluated?.cells ?? null;
     this.faultCount = state?.unevaluated?.count ?? 0;
@@ -105,6 +111,8 @@ export class OpenPage {
   /** The bytes of the delivered records, back to back. Empty for `offsets` and `count`. */
   get bytes(): Uint8Array {
     this.copySpan();
+    // Even an empty page needs its own buffer, because a buffer can be transferred only once.
+    if (this.buffer === NO_BYTES) this.buffer = new Uint8Array(0);
     return this.buffer;
   }
 
@@ -118,7 +126,7 @@ export class OpenPage {
 
   noteUnevaluated(offset: number, reason: Reason): void {
     const at = this.faultCount++ * FAULT_CELLS;
-    this.faults = ensureCapacity(this.faults ?? new Float64Array(0), at, FAULT_CELLS);
+    this.faults = ensureCapacity(this.faults ?? NO_CELLS, at, FAULT_CELLS);
     this.faults[at] = offset;
     this.faults[at + 1] = reason;
   }
@@ -132,11 +140,12 @@ export class OpenPage {
 
   /** Offset of delivered record `at`. */
   offset(at: number): number {
-    return this.recordIndex[at * RECORD_INDEX_CELLS]!;
+    return this.listedOffsets?.[at] ?? this.recordIndex[at * RECORD_INDEX_CELLS]!;
   }
 
   /** The offsets of all delivered records. */
   offsets(): number[] {
+    if (this.listedOffsets !== undefined) return this.listedOffsets;
     const offsets: number[] = [];
     for (let at = 0; at < this.recordCount; at += 1) offsets.push(this.offset(at));
     return offsets;
@@ -144,15 +153,17 @@ export class OpenPage {
 
   /** Returns where record `at` starts in `bytes`. For `at = recordCount`, returns where the last record ends. */
   position(at: number): number {
-    return at < this.recordCount ? this.recordIndex[at * RECORD_INDEX_CELLS + 1]! : this.bytesUsed;
+    const isIndexed = at < this.recordCount && this.listedOffsets === undefined;
+    return isIndexed ? this.recordIndex[at * RECORD_INDEX_CELLS + 1]! : this.bytesUsed;
   }
 
   /** Returns the state for the next slice. The buffers go with it, so don't use the page afterwards. */
   save(filter: number): OpenPageState {
-    const { bytes, bytesUsed, recordCount, recordIndex, batch, faults, runs, tooLargeOffsets } = this;
+    const { bytes, bytesUsed, recordCount, recordIndex, listedOffsets, batch, faults, runs, tooLargeOffsets } = this;
+    const places = listedOffsets === undefined && recordCount > 0 ? recordIndex : new Float64Array(listedOffsets ?? []);
     const unevaluated = faults === null ? null : { cells: faults, count: this.faultCount };
     const rare = { ...(runs.length > 0 && { runs }), ...(tooLargeOffsets && { tooLargeOffsets }) };
-    return { filter, bytes, bytesUsed, recordCount, places: recordIndex, batch, unevaluated, ...rare };
+    return { filter, bytes, bytesUsed, recordCount, places, batch, unevaluated, ...rare };
   }
 
   /** Gives the buffer back. The page has been encoded and must not be used any more. */
@@ -227,11 +238,11 @@ export class OpenPage {
   }
 
   private note(offset: number): void {
-    const at = this.recordCount * RECORD_INDEX_CELLS;
+    const at = this.recordCount++ * RECORD_INDEX_CELLS;
+    if (this.listedOffsets !== undefined) return void this.listedOffsets.push(offset);
     this.recordIndex = ensureCapacity(this.recordIndex, at, RECORD_INDEX_CELLS);
     this.recordIndex[at] = offset;
     this.recordIndex[at + 1] = this.bytesUsed;
-    this.recordCount += 1;
   }
 
   private append(source: Uint8Array, start: number, end: number): void {

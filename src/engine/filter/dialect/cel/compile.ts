@@ -7,9 +7,9 @@ import { domainDigest } from '../../../../core/digest.js';
 import { CEL_LIMITS } from '../../../../core/limits/expression-limits.js';
 import { DEPTH_MAX, PAYLOAD_BYTES_CEILING } from '../../../../core/limits/limits.js';
 import { ANY_BYTES } from '../../../../core/record/any.js';
-import { byteOffset, type RefuseAt, refuseIn } from '../../../../core/text-place.js';
+import { type RefuseAt, refuseIn } from '../../../../core/text-place.js';
 import { summarize } from '../../advice/summary.js';
-import type { LoweredFilter, Predicate, Span } from '../../ir.js';
+import type { LoweredFilter, Predicate } from '../../ir.js';
 import { optionDefaults } from '../filter-options.js';
 import type { OptionRules, CompiledFilter, CompileOptions } from '../compiled-filter.js';
 import { readsValueAsBytes } from './bytes-reads.js';
@@ -22,8 +22,9 @@ import { makeJsonCallsLenient } from './lenient-json.js';
 import { lowerCel } from './lower.js';
 import { parseCel } from './parse.js';
 import { Patterns } from './patterns.js';
+import { CelSpans } from './spans.js';
 import { parseTextList } from './text-list.js';
-import { type TextSpan, refuseOver } from './tree.js';
+import { refuseOver } from './tree.js';
 import { findMistakes, warningsOf } from './warn.js';
 import { findOtherMeanings } from './warn-meaning.js';
 
@@ -82,20 +83,25 @@ export function compileCel(text: string, options: CompileOptions): CompiledFilte
     ...(codec === 'text' && [...origins.keys()].some(readsPayloadAsBytes) && { readsRawBytes: true }),
     ...(entryLists.length > 0 && { entryLists }),
     root,
-    spans: new Map(Array.from(origins, ([predicate, node]) => [predicate, spanOf(text, node)])),
+    spans: new CelSpans(text, origins),
   };
   const ofSchemas = options.schemas === undefined ? [] : checkSchemas(text, tree, lowered, options.schemas, refuseAt);
   const findings =
     options.seeksMistakes === true ? [...findMistakes(tree, { root, origins }, options.regex), ...ofSchemas] : [];
   if (options.seeksMistakes === true && list === undefined)
     findings.push(...findOtherMeanings(text, tree, (options.schemas && schemasOf(lowered, options.schemas)) ?? []));
-  return { lowered, canonical, digest, warnings: warningsOf(text, findings), summary: summarize(root) };
+  return {
+    lowered,
+    canonical,
+    digest,
+    warnings: warningsOf(text, findings),
+    // PERF: a scan never asks for it.
+    get summary() {
+      return summarize(root);
+    },
+  };
 }
 
 function readsPayloadAsBytes(predicate: Predicate): boolean {
   return predicate.node === 'expression' && predicate.inputs.some((input) => input.from === 'payload' && input.isBytes);
-}
-
-function spanOf(text: string, { start, end }: TextSpan): Span {
-  return { start: byteOffset(text, start), end: byteOffset(text, end), text: text.slice(start, end) };
 }

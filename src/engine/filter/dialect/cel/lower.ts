@@ -11,6 +11,7 @@
  *
  * The one exception is `payload == null`, for which a missing payload (a tombstone) is null.
  */
+import { intern } from '../../../../core/intern.js';
 import { FILTER_WORK_MAX, FREE_TEXT_TESTS_MAX, SEARCH_BYTE_WORK } from '../../../../core/limits/expression-limits.js';
 import { MATCH, NO_MATCH, UNKNOWN } from '../../../../core/record/truth.js';
 import { textTestOf } from '../../functions/table.js';
@@ -103,7 +104,7 @@ function compareLeaf(subject: CelNode, op: Relation | 'in', others: readonly Cel
         flagsMismatch: false,
       }
     : { ...TYPED, notANumber: NO_MATCH };
-  return { node: 'compare', source, op, literals: values.map(scalarOf), numbers, undecided };
+  return { node: 'compare', source, op, literals: values.map(scalarOf), numbers, undecided: intern(undecided) };
 }
 
 /** Finds a rule under which every number compares with these literals by exact value. */
@@ -117,7 +118,7 @@ function exactRule(literals: readonly (bigint | number)[], isEquality: boolean):
 }
 
 function sourceOf(input: TermInput | undefined): ValueSource | undefined {
-  return input?.from === 'payload' || input?.from === 'header' ? input : undefined;
+  return input?.from === 'payload' || input?.from === 'header' ? intern(input) : undefined;
 }
 
 function scalarOf(value: LiteralValue): Scalar {

@@ -8,6 +8,7 @@
 import type { parse } from '@bufbuild/cel';
 import { CEL_LIMITS } from '../../../../core/limits/expression-limits.js';
 import { lazyModule } from '../../../../core/lazy-module.js';
+import { RecentlyUsed } from '../../../../core/recently-used.js';
 import type { RefuseAt } from '../../../../core/text-place.js';
 import { parametersAt } from '../../functions/call.js';
 import type { CelFunction } from '../../functions/declaration.js';
@@ -34,8 +35,16 @@ import {
 /** The whole library, with its evaluator and Protobuf types, takes over 100 ms to load. */
 const library = lazyModule<{ parse: typeof parse }>('@bufbuild/cel', './parse.js');
 
-type Expr = NonNullable<ReturnType<typeof parse>['expr']>;
+type Parsed = ReturnType<typeof parse>;
+type Expr = NonNullable<Parsed['expr']>;
 type Part<Case> = (Expr['exprKind'] & { case: Case })['value'];
+
+/**
+ * The library's trees, by the text that it was given. Subscribers' filters mostly differ only in names and plain literals,
+ * which that text lacks. A tree takes up to 1 kB for each character.
+ */
+const PARSED_CHARS_MAX = 4096;
+const parsedTexts = new RecentlyUsed<Parsed>(Infinity, PARSED_CHARS_MAX);
 
 const LOOPS: readonly NodeOf<'loop'>['quantifier'][] = ['exists', 'all', 'exists_one', 'filter', 'map'];
 
@@ -51,14 +60,35 @@ export function parseCel(text: string, refuseAt: RefuseAt, isVersion1 = false): 
     tokenAtOffset.set(compact.length, index);
     // The library places `in` before or after the space that it needs.
     if (token.text === 'in') tokenAtOffset.set(compact.length + 1, index);
-    compact += token.kind === 'name' ? '_' : token.text === 'in' ? ' in' : isPlainText(token) ? '""' : token.text;
+    compact += standInFor(tokens, index);
     // The library would read `-5u` as the integer `-5`, and stumble over the `u`.
     if (token.text === '-' && /^\d\w*u$/i.test(tokens[index + 1]!.text)) compact += ' ';
   }
   refuseOver(refuseAt, 0, compact.length, CEL_LIMITS.canonical_bytes_max, 'bytes without white space');
-  const { expr, sourceInfo } = library().parse(compact);
+  const { expr, sourceInfo } = parseCompact(compact);
   const tokenOf = ({ id }: Expr): number => tokenAtOffset.get(sourceInfo!.positions[String(id)]!)!;
   return new TreeBuilder(tokens, tokenOf, refuseAt, isVersion1).node(expr!, 1);
+}
+
+/** Returns what the library gets in place of a token. */
+function standInFor(tokens: readonly Token[], index: number): string {
+  const token = tokens[index]!;
+  if (token.kind === 'name') return '_';
+  if (token.text === 'in') return ' in';
+  return isPlainText(token) ? '""' : isPlainInteger(tokens, index) ? '1' : token.text;
+}
+
+/** Nobody may change the result. */
+function parseCompact(compact: string): Parsed {
+  if (compact.length > PARSED_CHARS_MAX / 16) return library().parse(compact);
+  let parsed = parsedTexts.get(compact);
+  if (parsed === undefined) parsedTexts.set(compact, (parsed = library().parse(compact)), compact.length);
+  return parsed;
+}
+
+/** True for a decimal integer that fits in 64 bits. The library would make a minus before it part of the literal. */
+function isPlainInteger(tokens: readonly Token[], index: number): boolean {
+  return /^\d{1,18}$/.test(tokens[index]!.text) && tokens[index - 1]?.text !== '-';
 }
 
 /** A text in plain quotes without escapes is its own value. The library would take 10 µs for each character. */
@@ -121,12 +151,19 @@ class TreeBuilder {
     const token = this.tokens[index]!;
     const textSpan = this.textSpan(index, token.text === '-' ? [this.textSpan(index + 1)] : []);
     if (isPlainText(token)) return { kind: 'literal', value: token.text.slice(1, -1), ...textSpan };
+    if (isPlainInteger(this.tokens, index))
+      return { kind: 'literal', value: BigInt(token.text), isUnsigned: false, ...textSpan };
     const value = constant.case === 'nullValue' ? null : (constant.value as LiteralValue | Uint8Array);
     if (typeof value === 'bigint' && (value < INT_MIN || value > UINT_MAX)) {
       this.refuseAt(textSpan.at, 'This integer does not fit in 64 bits. Add `.0` to make it a double.');
     }
     if (value === Infinity || value === -Infinity) this.refuseAt(textSpan.at, 'This number is too large for a double.');
-    return { kind: 'literal', value, isUnsigned: constant.case === 'uint64Value', ...textSpan };
+    return {
+      kind: 'literal',
+      value: value instanceof Uint8Array ? value.slice() : value,
+      isUnsigned: constant.case === 'uint64Value',
+      ...textSpan,
+    };
   }
 
   private map({ entries: given }: Part<'structExpr'>, index: number, depth: number): CelNode {
