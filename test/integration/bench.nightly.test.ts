@@ -77,6 +77,12 @@ it('the forms of a segment are compared', { timeout: BENCHMARKS_MS_MAX }, async 
   expect(out.match(/ \| (list|list of text|batches over TLS|verified)( \| [\d.]+){4} \|$/gm)).toHaveLength(6);
 });
 
+it('channels, scans, cel-go and event-ruler find the same matches', { timeout: BENCHMARKS_MS_MAX }, async () => {
+  const args = ['--smoke', '--channels', '--against', ROOT];
+  const { out } = await runBuilt([join(DIST, 'bench/server/inline/main.js'), ...args], BENCHMARKS_MS_MAX);
+  expect(tablesIn(out).map((rows) => rows.length)).toEqual([1, 10, 2]);
+});
+
 it('a quiet shard is timed alone and beside a greedy one', { timeout: BENCHMARKS_MS_MAX }, async () => {
   const args = ['--smoke', '--shards', '--against', ROOT, '--only', 'batches', ...PATIENTLY];
   const { out } = await runBuilt([join(DIST, 'bench/server/inline/main.js'), ...args], BENCHMARKS_MS_MAX);

@@ -27,6 +27,8 @@ export interface InlineLoad extends Partial<Subscribers> {
   readonly isTls?: boolean;
   /** The member that has the payloads, if the segment is a list of records. Otherwise it has Kafka's batches. */
   readonly list?: 'payload' | 'payload_text';
+  /** Sends the list as a batch on a channel. Only a greedy shard does. */
+  readonly isOnChannel?: boolean;
   /** Gives each record a key, a time and two headers. */
   readonly hasHeaders?: boolean;
   /** Turns `verify_checksums` off. */
@@ -43,6 +45,7 @@ type SentRecord =
 /** About 16 kB, a Java producer's default `batch.size`. */
 const BATCH_RECORDS = 28;
 const SHARE = shareOf(5);
+export const SHARE_FILTER: object = { id: 'share', dialect: 'cel', filter_text: celOf(SHARE) };
 
 // A round must span several full collections of garbage, or the median of the rounds would leave their cost out.
 export const SMALL = { records: BATCH_RECORDS, requests: 800, warmUpRounds: 5 };
@@ -114,9 +117,10 @@ export function replyTypeOf(load: InlineLoad): string {
 /** `sequence` is the request's number. Only a load with `hasNewFilter` depends on it. */
 export function bodyOf(load: InlineLoad, sequence = 0): Uint8Array {
   if (hasSubscribers(load)) return Buffer.from(JSON.stringify(createScan(load, sequence)));
+  if (load.isOnChannel) return encodeMsgpack(listOf(load, 'payload'));
   const request = scanRequest({
     pages: 1,
-    filters: [{ id: 'share', dialect: 'cel', filter_text: celOf(SHARE) }],
+    filters: [SHARE_FILTER],
     segments: [load.list === undefined ? batchesOf(load) : listOf(load, load.list)],
   });
   return load.isJson ? Buffer.from(JSON.stringify(request)) : encodeMsgpack(request);

@@ -9,6 +9,7 @@ import { builtLastRelease, LAST_RELEASE } from '../../support/last-release.js';
 import { medianOf, printHead, printRow, ratiosOf } from '../../views/table.js';
 import { integer, multiple, named, variableOf } from '../../support/option-values.js';
 import { PATIENT_SETTINGS, startService } from '../../../test/support/service-process.js';
+import { compareChannels } from './channels.js';
 import { COMPARISONS, printForms, printFormsHead } from './forms.js';
 import { GO_NEEDED, hasGo, startGoPeer } from './go-peer.js';
 import { hasSubscribers, type InlineLoad, LOADS } from './loads.js';
@@ -32,6 +33,7 @@ const FLOOR: Server = {
   start: (given) => startService(given, [], join(import.meta.dirname, 'floor.js')),
 };
 const GO: Server = { name: 'cel-go', kind: 'go', start: startGoPeer };
+const CHANNELS_TURNS = 6;
 const SHARDS_TURN_MS = 5000;
 const THRESHOLDS_TURN_MS = 120;
 
@@ -39,6 +41,7 @@ const { values } = parseArgs({
   options: {
     against: { type: 'string', multiple: true, default: [] },
     alone: { type: 'boolean', default: false },
+    channels: { type: 'boolean', default: false },
     forms: { type: 'boolean', default: false },
     shards: { type: 'boolean', default: false },
     memory: { type: 'boolean', default: false },
@@ -54,8 +57,8 @@ const { values } = parseArgs({
 });
 const roundCount = values.smoke ? 1 : integer('--rounds', values.rounds, 1);
 const scale = multiple('--scale', values.scale);
-if ([values.forms, values.shards, values.memory, values.thresholds].filter(Boolean).length > 1)
-  throw new Error('Give only one of --forms, --shards, --memory and --thresholds.');
+if ([values.channels, values.forms, values.shards, values.memory, values.thresholds].filter(Boolean).length > 1)
+  throw new Error('Give only one of --channels, --forms, --shards, --memory and --thresholds.');
 const apiKey = values.key ? randomUUID() : undefined;
 /** The log is at its default level, because its line is part of a request's cost. Shards are isolated by the defaults. */
 const settings = {
@@ -67,7 +70,8 @@ const ownSettings = { ...settings, ...Object.fromEntries(values.set.map(variable
 const profiles: string[] = [];
 
 console.log(`Node ${process.version}, ${roundCount} rounds, for one request: median (min–max)\n`);
-if (values.forms) await compareForms();
+if (values.channels) await measureChannels();
+else if (values.forms) await compareForms();
 else if (values.shards) await measureQuietShard();
 else if (values.memory) await measurePeakMemory();
 else if (values.thresholds) await measureThresholds();
@@ -86,6 +90,17 @@ async function compareBuilds(): Promise<void> {
     for (const [index, rounds] of roundsByServer.entries())
       printRow([load.name, servers[index]!.name, ...cellsOf(rounds, roundsByServer[0]!, roundsByServer.at(-1)!)]);
   }
+}
+
+async function measureChannels(): Promise<void> {
+  await compareChannels({
+    own: thisBuild('channels'),
+    other: (await otherBuilds())[0],
+    rounds: roundCount,
+    turns: values.smoke ? 1 : Math.ceil(scale * CHANNELS_TURNS),
+    wants: (name) => values.only.some((text) => name.includes(text)),
+    manyFilters: values.smoke ? 5000 : 100_000,
+  });
 }
 
 async function compareForms(): Promise<void> {

@@ -3,12 +3,13 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
+import { encodeMsgpack } from '../../../src/api/msgpack.js';
 import { inTurns, quantileOf } from '../../support/harness.js';
 import { medianOf, printHead, printRow, rangeOf } from '../../views/table.js';
 import { ScanClient, unlessRefused } from '../../engine/macro/scan-client.js';
 import type { ServiceProcess } from '../../../test/support/service-process.js';
 import type { Greed } from './greedy-shard.js';
-import { bodyOf, checkPages, type InlineLoad, LARGE, MEDIUM, typeOf } from './loads.js';
+import { bodyOf, checkPages, type InlineLoad, LARGE, MEDIUM, SHARE_FILTER, typeOf } from './loads.js';
 import type { Server } from './measure.js';
 
 export interface Side {
@@ -37,6 +38,7 @@ export const GREEDY_LOADS: readonly InlineLoad[] = [
   { name: '4 MB of batches', ...LARGE },
   { name: '4 MB as a MessagePack list', ...LARGE, list: 'payload' },
   { name: '4 MB as a JSON list', ...LARGE, list: 'payload', isJson: true },
+  { name: '4 MB on a channel', ...LARGE, list: 'payload', isOnChannel: true },
 ];
 
 /** The first server is this build. The others get no lists, which they may not know. */
@@ -72,9 +74,10 @@ export async function takeTurn({ address, apiKey, greedy }: Side, body: Uint8Arr
   const scan = (): Promise<Buffer | undefined> => unlessRefused(client.post(body, typeOf(QUIET)));
   // A broker's connection is open already.
   await scan();
+  const add = greedy?.isOnChannel ? encodeMsgpack({ add: SHARE_FILTER }) : undefined;
   const stopGreedy =
     greedy &&
-    (await startGreedy({ address, apiKey, callers: GREEDY_CALLERS, body: greedy.body, type: typeOf(greedy) }));
+    (await startGreedy({ address, apiKey, callers: GREEDY_CALLERS, body: greedy.body, type: typeOf(greedy), add }));
   const turn = { latenciesMs: [] as number[], refused: 0, greedyScansPerSecond: Number.NaN };
   const pages: Buffer[] = [];
   try {

@@ -13,7 +13,7 @@ export interface Subscribers {
   readonly hasShortMessages?: boolean;
 }
 
-interface Matches {
+export interface Matches {
   readonly id?: string;
   readonly offsets?: readonly number[];
 }
@@ -47,18 +47,18 @@ export function createScan(load: Subscribers, sequence = 0): object {
 export function checkMatches(load: Subscribers, replies: readonly Buffer[]): void {
   const expected = checksumOf(expectedMatches(load));
   for (const reply of replies) {
-    const lines = reply.toString().trimEnd().split('\n');
-    const found = checksumOf(
-      lines.flatMap((text) => {
-        const line = JSON.parse(text) as ReplyLine;
-        return line.others?.matches ?? line.matches ?? [line];
-      }),
-    );
+    const found = checksumOf(matchesIn(reply));
     if (found !== expected)
-      throw new Error(
-        `Expected matches with the checksum ${expected}, but got ${found}: ${lines.at(-1)!.slice(0, 400)}`,
-      );
+      throw new Error(`Expected matches with the checksum ${expected}, but got ${found}: ${reply.subarray(-400)}`);
   }
+}
+
+export function matchesIn(reply: Buffer): Matches[] {
+  const lines = reply.toString().trimEnd().split('\n');
+  return lines.flatMap((text) => {
+    const line = JSON.parse(text) as ReplyLine;
+    return line.others?.matches ?? line.matches ?? [line];
+  });
 }
 
 /** The first message always matches, so an empty reply never passes. */
@@ -69,7 +69,7 @@ function expectedMatches(load: Subscribers): Matches[] {
 }
 
 /** The order of the matches doesn't count. */
-function checksumOf(matches: readonly Matches[]): number {
+export function checksumOf(matches: readonly Matches[]): number {
   const pairs = matches.flatMap(({ id = 'f0', offsets = [] }) => offsets.map((at) => [at, Number(id.slice(1))]));
   const checksum = new Checksum();
   for (const value of pairs.toSorted((a, b) => a[0]! - b[0]! || a[1]! - b[1]!).flat()) checksum.add(value);
