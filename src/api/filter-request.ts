@@ -93,7 +93,8 @@ export const ValidateReplySchema = Type.Object(
         description: 'Expected work per record, in thousandths of validating one JSON payload of 600 bytes.',
       }),
       indexable: Type.Boolean({
-        description: 'True if a top-level equality lets a scan with many filters find this one through an index.',
+        description:
+          'True if the filter requires a value, a prefix, a range or the like, by which an index finds it among many.',
       }),
     }),
     warnings: WarningsSchema,

@@ -16,6 +16,19 @@ export function finishSteps<Result>(steps: Iterator<unknown, Result, undefined>)
 /** PERF: a pause and its look at the clock cost about as much as a cheap item, so a step has this many items. */
 const ITEMS_PER_STEP = 16;
 
+/** The most items that are sorted in one step. */
+const SORTED_ITEMS_PER_STEP = 1024;
+
+/** Like `items.toSorted(compare)`. The engine's sort merges two sorted halves in linear time. */
+export function* sortInSteps<Item>(items: readonly Item[], compare: (one: Item, other: Item) => number): Steps<Item[]> {
+  if (items.length <= SORTED_ITEMS_PER_STEP) return items.toSorted(compare);
+  const first = yield* sortInSteps(items.slice(0, items.length >> 1), compare);
+  yield;
+  const second = yield* sortInSteps(items.slice(items.length >> 1), compare);
+  yield;
+  return first.concat(second).sort(compare);
+}
+
 /** Like `items.map(make)`, for a `make` that takes well under a millisecond. */
 export function* mapInSteps<Item, Made>(
   items: readonly Item[],

@@ -125,6 +125,15 @@ export const WINDOW_WORK_MAX = 2 ** 24;
 /** An evaluation with more work takes longer than `EVALUATIONS_BETWEEN_CHECKS` assumes, so the clock is read after it. */
 export const QUICK_WORK_MAX = 2 ** 15;
 
+/**
+ * The work for computing one value of the payload that the index looks up, for all filters together. That is enough for
+ * a list of 10,000 short texts, or of 1,500 small objects. Beyond it, those filters are evaluated one by one.
+ */
+export const PROBE_WORK_MAX = 2 ** 18;
+
+/** The index starts no further test on a record after this much work, which takes up to 8 ms. */
+export const INDEX_WORK_MAX = 4 * PROBE_WORK_MAX;
+
 /** The nesting of the JSON that `json(text)` reads. It bounds the recursion of the decoder and of equality. */
 export const EMBEDDED_JSON_DEPTH_MAX = 64;
 

@@ -39,9 +39,10 @@ export class WorkBudget {
   /**
    * Call it before an optimization tests one condition apart from its filter. If every condition of a filter gets by
    * with this little, they don't use up the whole budget together. If one doesn't, the filter must be evaluated.
+   * A caller that passes another limit must ensure the same.
    */
-  refillForQuickTest(): void {
-    this.workLeft = QUICK_WORK_MAX;
+  refillForQuickTest(workMax: number = QUICK_WORK_MAX): void {
+    this.workLeft = workMax;
     this.stepsLeft = QUICK_STEPS_MAX;
     this.chargedSearches = 0;
   }

@@ -6,7 +6,7 @@
  * Invariant: those conditions alone exclude every record outside the bounds. Records inside are filtered as usual.
  */
 import { type Bounds, hullOf, type NumberRange } from '../../../core/bounds.js';
-import { hasHazard } from '../compiled/equality.js';
+import { hasHazard } from '../compiled/filter-covers.js';
 import { headerFirst, type LoweredFilter, type Predicate, readsPayload } from '../ir.js';
 import { MIRRORED, type Relation } from '../term-values.js';
 import type { ExpressionLeaf, Term } from '../term.js';

@@ -8,7 +8,7 @@
  */
 import { ELEMENT_WORK_MAX, PAYLOAD_BYTES_CEILING, ORDINARY_PAYLOAD_BYTES } from '../../../core/limits/limits.js';
 import { MATCH } from '../../../core/record/truth.js';
-import { computedEqualityOf, equalityOf, hasHazard } from '../compiled/equality.js';
+import { hasCover } from '../compiled/filter-covers.js';
 import {
   forEachLeaf,
   headerFirst,
@@ -42,7 +42,7 @@ export interface FilterCost {
    * filter scores about 150, and one payload comparison about 1,100.
    */
   readonly score: number;
-  /** True if a top-level equality can go in the equality index (in laser: `eq` or `in`, alone or in an `all`). */
+  /** True if the filter requires some key by which the index can find it, such as a text, a prefix or a range. */
   readonly indexable: boolean;
 }
 
@@ -99,7 +99,7 @@ const REACH_MIN = 1 / 8;
 export function filterCost(root: Predicate): FilterCost {
   const estimate = new Estimate();
   estimate.visit(root, 1);
-  return { class: filterClass(root), score: Math.ceil(estimate.total(root)), indexable: isIndexable(root) };
+  return { class: filterClass(root), score: Math.ceil(estimate.total(root)), indexable: hasCover(root) };
 }
 
 /** Returns the cost class without computing the score. */
@@ -109,7 +109,7 @@ export function filterClass(root: Predicate): CostClass {
   forEachLeaf(root, (leaf) => {
     isHeavy ||= isHeavyLeaf(leaf) || searchesOf(leaf) > 0;
   });
-  return isHeavy ? 'heavy' : isIndexable(root) ? 'indexed' : 'decode';
+  return isHeavy ? 'heavy' : hasCover(root) ? 'indexed' : 'decode';
 }
 
 /** Returns true if the leaf costs far more than a comparison on a long text or array. */
@@ -304,16 +304,4 @@ function assumedMatchRate(leaf: Leaf): number {
     default:
       return MATCHES.range;
   }
-}
-
-/**
- * Returns true if the root, or a child of a root `all`, is an equality that the index can use. A payload equality after
- * a regex doesn't count, because a text that is too long for the regex causes a fault first.
- */
-function isIndexable(root: Predicate): boolean {
-  for (const child of root.node === 'all' ? headerFirst(root.children) : [root]) {
-    if ((equalityOf(child) ?? computedEqualityOf(child)) !== undefined) return true;
-    if (hasHazard(child)) return false;
-  }
-  return false;
 }

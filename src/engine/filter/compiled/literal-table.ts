@@ -26,7 +26,8 @@ import {
 import { CompareLiteral, FORM_SAFE } from '../compare.js';
 import type { Scalar } from '../ir.js';
 import { shortenFloat } from '../term-floats.js';
-import type { LiteralKind } from './equality.js';
+
+type LiteralKind = Scalar['kind'];
 
 /** The part of a walker that decodes escaped text, and knows the meanings of typed values. */
 export type Unescaper = Pick<PayloadWalker, 'unescape' | 'unescaped' | 'memberOrder' | 'presenceOf'> & MeaningSource;

@@ -15,6 +15,7 @@ import type { SchemaFinder } from '../../codec/schema-source.js';
 import { CONTENT_TYPE_KEY, SCHEMA_ID_KEY } from '../../../core/record/header-value.js';
 import { withExtraTime } from '../../../core/extra-time.js';
 import type { FrameTable, Kernel, Prefilter } from '../../../core/kernel.js';
+import { QUICK_WORK_MAX } from '../../../core/limits/expression-limits.js';
 import { pathKey } from '../../../core/record/path.js';
 import { MARK_RULED_OUT } from '../../../core/record/record-marks.js';
 import { MATCH, NO_MATCH, UNKNOWN } from '../../../core/record/truth.js';
@@ -53,7 +54,6 @@ import { deriveRequirement } from '../requirement.js';
 import { createExactChargeLeaf } from '../text/text-work.js';
 import { compareTest } from './compare-tests.js';
 import type { FamilySchema, ProgramDeps } from './deps.js';
-import { equalitiesOf, isQuickOnHeaders } from './equality.js';
 import { expressionTest, type ProgramParts } from './expression/expression-test.js';
 import { keyPathsOf, type KeyValues, keyValues } from './key-values.js';
 import { guardedTest } from './leaf-guards.js';
@@ -69,14 +69,16 @@ import {
 import { compileNode } from './logic-tests.js';
 import { type LacksTenant, lacksTenantTest } from './other-tenants.js';
 import { type Payload, payloadKey, payloadSources } from './payloads.js';
-import { EqualityIndex } from './equality-index.js';
-import { IndexBuilder } from './index-tree.js';
+import { coversOf } from './filter-covers.js';
+import { FilterIndex } from './filter-index.js';
+import { IndexBuilder } from './index-builder.js';
 import type { ProgramValueSources } from './value-reader.js';
 import { FAULTED, type LogEntry, ProgramRecord, SlotSource } from './record.js';
 import { buildRowImage } from './row-image.js';
 import { NOT_JUDGED, RowSelector } from './row-selector.js';
 import { ProgramPrefilters } from './prefilter/program-prefilters.js';
 import type { PassPrefilter } from './prefilter/prefilter.js';
+import { isQuickOnHeaders } from './shared-tests.js';
 import { needsTape, TapeTests } from './tape-tests.js';
 import { UnpackedRecords } from './unpacked-records.js';
 import { wantedKeys } from './wanted-keys.js';
@@ -199,8 +201,8 @@ export function* compileProgramInSteps<Schema extends FamilySchema>(
     selectable,
   }: ProgramOptions<Schema> = {},
 ): Steps<InspectableProgram> {
-  // `equalitiesOf` caches its results, so the larger steps below find them ready.
-  yield* mapInSteps(filters.slice(0, selectable), equalitiesOf);
+  // `coversOf` caches its results, so the larger steps below find them ready.
+  yield* mapInSteps(filters.slice(0, selectable), coversOf);
   const keyPaths = keyPathsOf(filters);
   const keys = wantedKeys(filters, keyPaths.length > 0);
   const keySlots = new Map(keys.map((key, slot) => [key, slot]));
@@ -258,10 +260,10 @@ export function* compileProgramInSteps<Schema extends FamilySchema>(
   };
   const rejectsByHeaders = (filter: number, bytes: Uint8Array) => filterAt(filter).rejectsByHeaders(record, bytes);
   const indexed = filters.slice(0, selectable);
-  function* createIndex(members: Iterable<number>): Steps<EqualityIndex> {
-    const builder = new IndexBuilder(indexed, parts);
+  function* createIndex(members: Iterable<number>): Steps<FilterIndex> {
+    const builder = new IndexBuilder(indexed, { ...parts, headers: headerSource, compileLeaf });
     yield* builder.placeAll(members, isIndexed);
-    return new EqualityIndex(builder, record, headers, rejectsByHeaders);
+    return new FilterIndex(builder, record, headers, rejectsByHeaders);
   }
   const index = yield* createIndex(indexed.keys());
   const image = isIndexed ? buildRowImage(indexed, payloadOf, deps.limits) : null;
@@ -392,7 +394,7 @@ class FilterProgram implements InspectableProgram {
   private readonly record: ProgramRecord;
   private readonly sources: readonly SlotSource[];
   private readonly filterAt: (i: number) => RunnableFilter;
-  private readonly index: EqualityIndex;
+  private readonly index: FilterIndex;
   private readonly rows: RowSelector | null;
   private readonly prefilters: ProgramPrefilters;
   private readonly unpacked: Pick<UnpackedRecords, 'evaluate'> | null;
@@ -406,7 +408,7 @@ class FilterProgram implements InspectableProgram {
     sources: readonly SlotSource[],
     count: number,
     filterAt: (i: number) => RunnableFilter,
-    index: EqualityIndex,
+    index: FilterIndex,
     rows: RowSelector | null,
     prefilters: ProgramPrefilters,
     unpacked: Pick<UnpackedRecords, 'evaluate'> | null,
@@ -452,6 +454,7 @@ class FilterProgram implements InspectableProgram {
 
   select(): number {
     const { index, prefilter } = this;
+    this.record.work = 0;
     if (prefilter !== null) {
       if (this.countRuledOut(prefilter, this.record.marks & MARK_RULED_OUT ? 1 : 0) > 0) return 0;
       prefilter.letThrough();
@@ -502,7 +505,8 @@ class FilterProgram implements InspectableProgram {
     for (; row < end; row++) {
       frames.row = row;
       this.begin(bytes, payloadStarts[row]!, payloadEnds[row]!, payloadEnds[row]!, frameEnds[row]!, marks[row]!);
-      if (this.select() > 0) break;
+      // After much work, the caller must read the clock.
+      if (this.select() > 0 || this.record.work > QUICK_WORK_MAX) break;
       if (rows === null || prefilter?.isIdle === false) continue;
       const skipped = rows.skipAlike(end - row - 1);
       prefilter?.passed(skipped, 0);

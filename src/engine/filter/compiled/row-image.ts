@@ -2,10 +2,11 @@
  * Chooses the filters that the WebAssembly kernel evaluates on a batch of records ("rows") at once, and encodes them as
  * the image that `workers/kernel/row-filters.ts` describes. A condition that several filters have is written once.
  *
- * Three kinds of filter are left to the equality index, which is faster for them:
+ * Four kinds of filter are left to the index, which is faster for them:
  * - Those that read a header, because the header may make parsing the payload unnecessary.
  * - Those that may fault before the payload is read, as on the key, because the kernel could then reject no row.
  * - Those that compare one path with many different values, like a thousand filters `tenant eq "…"`.
+ * - Those with other keys, if there are too many filters for the kernel, or many and the kernel can't test the keys.
  */
 import type { RowJudge } from '../../codec/walker.js';
 import { pathKey } from '../../../core/record/path.js';
@@ -25,7 +26,8 @@ import {
 import { quickSubjectBytesOf } from '../text/pattern-bound.js';
 import { byteWorkOf } from '../text/text-work.js';
 import { findRequiredLiterals } from '../text/pattern-literals.js';
-import { type Equality, equalitiesOf, equalityOf, literalKey } from './equality.js';
+import { type Keys, valueName } from './covers.js';
+import { coversOf, equalityOf, type FilterCover } from './filter-covers.js';
 import type { Payload } from './payloads.js';
 import type { SlotSource } from './record.js';
 import { conditionWords, containsWords } from './row-conditions.js';
@@ -37,6 +39,9 @@ const NODE_ANY = 2;
 const NODE_NOT = 3;
 const NODE_UNDECIDED = 4;
 const NODE_MAY_FAULT = 5;
+
+/** Among fewer filters, those with keys that the kernel can't test stay in the rows, for their other conditions. */
+const INDEXED_FILTERS_MIN = 16;
 
 /** The filters in a group. Each has one bit of a 32-bit result. */
 const GROUP_FILTERS = 32;
@@ -69,17 +74,25 @@ export function buildRowImage(
   limits: EvaluationLimits,
 ): RowImage | null {
   const readers = [...filters.entries()].filter(([, filter]) => {
-    const { judgesHeaders, earlyHazards } = equalitiesOf(filter);
+    const { judgesHeaders, hasEarlyHazard } = coversOf(filter);
     const readsJson = (filter.codec === 'json' || filter.codec === 'auto') && readsPayload(filter.root);
-    return readsJson && !judgesHeaders && earlyHazards.length === 0;
+    return readsJson && !judgesHeaders && !hasEarlyHazard;
   });
   const judge = readers.length === 0 ? undefined : payloadOf(readers[0]![1]).values.rowJudge;
   if (judge === undefined) return null;
   // If each of several filters is just one equality, the index finds all their matches with one lookup for each path.
   if (readers.length > 1 && readers.every(([, { root }]) => equalityOf(root) !== undefined)) return null;
-  const isHighCardinality = findHighCardinality(readers.map(([, filter]) => equalitiesOf(filter).onPayload));
+  const covers = readers.map(([, filter]) => coversOf(filter).covers);
+  const isHighCardinality = findHighCardinality(
+    covers.map((own) => own.flatMap(({ isPlain, keys }) => (isPlain ? keys : []))),
+  );
+  const hasOtherKeys = ({ isPlain, keys }: FilterCover): boolean =>
+    readers.length > ROW_FILTERS_MAX
+      ? !isPlain
+      : readers.length >= INDEXED_FILTERS_MIN && keys.some(({ subject }) => subject.via !== 'slot');
+  const inRows = readers.filter((_, at) => !isHighCardinality[at] && !covers[at]!.some(hasOtherKeys));
   const writer = new ImageWriter();
-  for (const [index, filter] of readers.filter((_, at) => !isHighCardinality[at]).slice(0, ROW_FILTERS_MAX)) {
+  for (const [index, filter] of inRows.slice(0, ROW_FILTERS_MAX)) {
     writer.add(index, filter, payloadOf(filter));
   }
   const { filterGroups } = writer;
@@ -92,12 +105,12 @@ export function buildRowImage(
 }
 
 /** For each filter's equalities: whether one is on a path that the filters compare with many values. */
-function findHighCardinality(equalities: readonly (readonly Equality[])[]): boolean[] {
+function findHighCardinality(equalities: readonly (readonly Keys[])[]): boolean[] {
   const byPath = new Map<string, Set<string>>();
-  const gather = ({ source, literals }: Equality): ReadonlySet<string> => {
-    const key = source.from === 'payload' ? pathKey(source.path) : '';
+  const gather = ({ subject, kind, values: literals }: Keys): ReadonlySet<string> => {
+    const key = subject.via === 'slot' && subject.source.from === 'payload' ? pathKey(subject.source.path) : '';
     const values = byPath.getOrInsertComputed(key, () => new Set());
-    if (values.size <= ROW_LITERALS_MAX) for (const literal of literals) values.add(literalKey(literal));
+    if (values.size <= ROW_LITERALS_MAX) for (const literal of literals) values.add(`${kind} ${valueName(literal)}`);
     return values;
   };
   const gathered = equalities.map((own) => own.map(gather));

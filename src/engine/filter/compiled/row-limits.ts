@@ -1,4 +1,4 @@
-/** Limits on filters that the WebAssembly kernel runs on a batch of records (rows). Others use the equality index. */
+/** Limits on filters that the WebAssembly kernel runs on a batch of records (rows). Others use the index. */
 
 /**
  * The most filters, and their encoded size. The kernel tests every condition on every row and can't be interrupted, so

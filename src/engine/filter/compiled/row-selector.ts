@@ -3,13 +3,13 @@
  *
  * For each filter the kernel says that it rejects the row, selects it, or is undecided. Only undecided filters run
  * their closures. The answers are used only if the payload loads just as an evaluation would load it. A record that is
- * broken, in another codec, a tombstone, has a schema or registry prefix, or is in no batch goes to the equality index,
+ * broken, in another codec, a tombstone, has a schema or registry prefix, or is in no batch goes to the index,
  * so no policy is applied here. After one record has loaded, `skipAlike` skips the rejected records that would load in
  * the same way, so that no JavaScript runs for them.
  */
 import type { RowJudge } from '../../codec/walker.js';
 import type { Steps } from '../../../core/steps.js';
-import type { EqualityIndex } from './equality-index.js';
+import type { FilterIndex } from './filter-index.js';
 import { COUNT_MASK, type ProgramRecord } from './record.js';
 import type { FilterGroup, RowImage } from './row-image.js';
 
@@ -31,7 +31,7 @@ export class RowSelector {
   private readonly words: Int32Array;
   private readonly filterGroups: readonly FilterGroup[];
   /** The index of the filters that are in no group, if there are any. */
-  private readonly others: EqualityIndex | null;
+  private readonly others: FilterIndex | null;
   /** For each filter: 32 × its group + its bit, or −1. */
   private readonly bitPositions: Int32Array;
   /** For each group: its active filters, and those that select the record with the number `serial`. */
@@ -46,7 +46,7 @@ export class RowSelector {
     record: ProgramRecord,
     image: RowImage,
     count: number,
-    createIndex: (members: readonly number[]) => Steps<EqualityIndex>,
+    createIndex: (members: readonly number[]) => Steps<FilterIndex>,
   ): Steps<RowSelector> {
     const bitPositions = new Int32Array(count).fill(-1);
     for (const [filterGroup, { filters }] of image.filterGroups.entries()) {
@@ -60,7 +60,7 @@ export class RowSelector {
     record: ProgramRecord,
     { judge, words, filterGroups, isSingle, payloadBytesMax }: RowImage,
     bitPositions: Int32Array,
-    others: EqualityIndex | null,
+    others: FilterIndex | null,
   ) {
     this.isSingle = isSingle;
     this.payloadBytesMax = payloadBytesMax;

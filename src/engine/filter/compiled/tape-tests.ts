@@ -134,6 +134,27 @@ export class TapeTests {
     };
   }
 
+  /**
+   * Returns a function that calls `visit` with each value of the last source. Each source before it is a list, and the
+   * next one is inside its elements. `visit` gets NOWHERE for a missing value, and for a list that is none.
+   */
+  visitor(filter: LoweredFilter, [first, ...inner]: readonly ValueSource[], visit: (cell: number) => void): () => void {
+    const { tape } = this;
+    const { source } = this.payloadOf(filter);
+    const texts = first!.from === 'metadata' ? source.record.headerTexts : source.texts;
+    const visitFirst = inner.reduceRight((next, from) => {
+      const inElement = stepsOf('steps' in from ? from.steps : []);
+      return (list) => {
+        if (list === NOWHERE || tape.slots.kinds[list] !== SLOT_ARRAY) return visit(NOWHERE);
+        const { past } = tape;
+        for (let element = list + 1; element < past[list]!; element = past[element]!)
+          next(stepInto(tape, texts, element, inElement));
+      };
+    }, visit);
+    const [value, steps] = this.findTapedAncestor(filter, first!);
+    return () => visitFirst(stepInto(tape, texts, value.find(false), steps));
+  }
+
   /** Returns a function that finds an expression input's cell, like `TapedValue.find`. The value must exist. */
   finder(filter: LoweredFilter, input: ValueSource): (keepsCells: boolean) => number {
     const { texts } = this.payloadOf(filter).source;

@@ -102,8 +102,6 @@ class Plain implements TextMatcher {
 /** Ignores case. The wrapped test must fold ASCII itself and have a lowercased pattern. */
 class Lowered implements TextMatcher {
   readonly #test: ByteTest;
-  readonly #decoder = new TextDecoder('utf-8', { ignoreBOM: true });
-  readonly #encoder = new TextEncoder();
 
   constructor(test: ByteTest) {
     this.#test = test;
@@ -111,7 +109,7 @@ class Lowered implements TextMatcher {
 
   match(bytes: Uint8Array, start: number, end: number): TextAnswer {
     if (isAscii(bytes, start, end)) return this.#test.test(bytes, start, end) ? TEXT_YES : TEXT_NO;
-    const lowered = this.#encoder.encode(this.#decoder.decode(bytes.subarray(start, end)).toLowerCase());
+    const lowered = lowercaseUnicode(bytes, start, end);
     return this.#test.test(lowered, 0, lowered.length) ? TEXT_YES : TEXT_NO;
   }
 }
@@ -152,6 +150,26 @@ class Anchored implements ByteTest {
     for (let i = 0; i < literal.length; i++) if (fold[bytes[from + i]!] !== literal[i]) return false;
     return true;
   }
+}
+
+const DECODER = new TextDecoder('utf-8', { ignoreBOM: true });
+const ENCODER = new TextEncoder();
+
+function lowercaseUnicode(bytes: Uint8Array, start: number, end: number): Uint8Array {
+  return ENCODER.encode(DECODER.decode(bytes.subarray(start, end)).toLowerCase());
+}
+
+/** Writes a text to the start of `out.bytes` as a match that ignores case sees it. ASCII reuses those bytes if it fits. */
+export function lowercase(
+  bytes: Uint8Array,
+  start: number,
+  end: number,
+  out: { bytes: Uint8Array; end: number },
+): void {
+  if (isAscii(bytes, start, end) && end - start <= out.bytes.length) {
+    for (let at = start; at < end; at++) out.bytes[at - start] = LOWER_ASCII[bytes[at]!]!;
+    out.end = end - start;
+  } else out.end = (out.bytes = lowercaseUnicode(bytes, start, end)).length;
 }
 
 function isAscii(bytes: Uint8Array, start: number, end: number): boolean {

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { PAYLOAD_BYTES_MAX } from '../../../../src/core/limits/limits.js';
 import { planColumns } from '../../../../src/engine/scan/columns/plan.js';
-import { equalitiesOf } from '../../../../src/engine/filter/compiled/equality.js';
+import { coversOf } from '../../../../src/engine/filter/compiled/filter-covers.js';
 import { IS_MISMATCH, Operand } from '../../../../src/engine/filter/compiled/expression/operand.js';
 import { arithmetic } from '../../../../src/engine/filter/compiled/expression/term-operations.js';
 import { TextArena } from '../../../../src/engine/filter/compiled/expression/term-texts.js';
@@ -104,8 +104,8 @@ describe('shortcuts', () => {
     ['mode == "safe" && a != b', 1],
     ['record.offset > 5 && mode == "safe"', 1],
     ['json(a).b == 1 && mode == "safe"', 0],
-  ])('the index has for %s %i equalities', (text, count) => {
-    expect(equalitiesOf(loweredIn('cel', text)).onPayload).toHaveLength(count);
+  ])('the index has for %s %i equalities that it uses even for one filter', (text, count) => {
+    expect(coversOf(loweredIn('cel', text)).covers.filter(({ isPlain }) => isPlain)).toHaveLength(count);
   });
 
   it.each([

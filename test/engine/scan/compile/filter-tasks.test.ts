@@ -57,7 +57,7 @@ describe('validate', () => {
         hint: expect.stringContaining('/expr/all/0'),
       }),
     ]);
-    expect(reply(heavy)).toMatchObject({ cost: { class: 'heavy', indexable: false }, warnings: [{ reason: 'heavy' }] });
+    expect(reply(heavy)).toMatchObject({ cost: { class: 'heavy', indexable: true }, warnings: [{ reason: 'heavy' }] });
   });
 
   test('accepts every codec', () => {

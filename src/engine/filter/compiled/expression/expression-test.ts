@@ -51,7 +51,7 @@ import type { TapeTests } from '../tape-tests.js';
 import { headerMap } from './made-containers.js';
 import { RecordSearch, type SearchParts } from './record-search.js';
 import { termRunFor, type TermRun } from './term-run.js';
-import { type CompiledInput, TermCompiler } from './terms.js';
+import { type CompiledInput, TermCompiler, type TermHook } from './terms.js';
 
 /** The parts of a program that its leaves use. */
 export interface ProgramParts extends SearchParts {
@@ -62,15 +62,12 @@ export interface ProgramParts extends SearchParts {
   readonly tapeTests: TapeTests;
 }
 
-/** Turns a value or an error into a condition. The value is valid only during the call. */
-export type ValueTest = (value: Operand) => Operand;
-
-/** With `then`, the expression needn't be a condition: `then` gets its value and decides. */
+/** With a hook, the expression needn't be a condition, if the hook makes it one. */
 export function expressionTest(
   filter: LoweredFilter,
   leaf: ExpressionLeaf,
   parts: ProgramParts,
-  then?: ValueTest,
+  hook?: TermHook,
 ): Test {
   const { record, deps } = parts;
   const lone = loneSearchOf(leaf);
@@ -89,7 +86,7 @@ export function expressionTest(
     const { value, isPresent } = inputOf(filter, input, parts);
     return { value: () => (known[at] ??= value()), isPresent };
   });
-  const compiled = new TermCompiler(run, inputs, deps.regex, record).compile(leaf.term);
+  const compiled = new TermCompiler(run, inputs, deps.regex, record, hook).compile(leaf.term);
   // A loop frees the values that were built inside it. These inputs are cached, so they are built before any loop.
   const early = inputs.filter((_, at) => ['key', 'headers'].includes(leaf.inputs[at]!.from));
   const withEarly = (): Operand => {
@@ -97,8 +94,7 @@ export function expressionTest(
     return compiled();
   };
   const key = leaf.inputs.some(({ from }) => from === 'key') ? parts.keyOf(filter) : null;
-  const whole = early.length === 0 ? compiled : withEarly;
-  const term = then === undefined ? whole : () => then(run.counted(whole()));
+  const term = early.length === 0 ? compiled : withEarly;
   return () => {
     if (payload !== null && !payload.isReady && !payload.load()) return FAULTED;
     for (let at = 0; at < loads.length; at++) if ((record.fault = loads[at]!()) !== NO_REASON) return FAULTED;

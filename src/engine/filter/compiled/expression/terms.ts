@@ -57,6 +57,15 @@ export interface CompiledInput {
   readonly isPresent: () => boolean;
 }
 
+/** Turns a value into a condition or an error. The value is valid only during the call. */
+export type ValueTest = (value: Operand) => Operand;
+
+/** `apply` gets each result of `term`, still in its wrapper if it has one, and gives the result that counts instead. */
+export interface TermHook {
+  readonly term: Term;
+  readonly apply: ValueTest;
+}
+
 type Binary = (left: Operand, right: Operand) => Operand;
 
 interface Loop {
@@ -71,10 +80,12 @@ export class TermCompiler {
   private readonly inputs: readonly CompiledInput[];
   private readonly regex: RegexEngine;
   private readonly budget: WorkBudget;
+  private readonly hook: TermHook | undefined;
   /** For each loop around the term that is being compiled: a function that returns the loop's current element. */
   private readonly variables: CompiledTerm[] = [];
 
-  constructor(run: TermRun, inputs: readonly CompiledInput[], regex: RegexEngine, budget: WorkBudget) {
+  constructor(run: TermRun, inputs: readonly CompiledInput[], regex: RegexEngine, budget: WorkBudget, hook?: TermHook) {
+    this.hook = hook;
     this.budget = budget;
     this.run = run;
     this.inputs = inputs;
@@ -82,10 +93,11 @@ export class TermCompiler {
   }
 
   compile(term: Term): CompiledTerm {
-    const { run } = this;
+    const { run, hook } = this;
     const [work, charge] = [callWork(term), callCharge(term)];
     const operation = this.operation(term);
-    return work + charge === 0 ? operation : () => (run.spend(work, charge) ? operation() : IS_TOO_LARGE);
+    const charged = work + charge === 0 ? operation : () => (run.spend(work, charge) ? operation() : IS_TOO_LARGE);
+    return term === hook?.term ? () => hook.apply(run.countedWrapped(charged())) : charged;
   }
 
   private operation(term: Term): CompiledTerm {

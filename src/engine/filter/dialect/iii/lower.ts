@@ -9,7 +9,7 @@
  * | `$gt` … `$lte`, `$prefix` | no match | no match | no match |
  *
  * The input is the normal form, not the filter as written. Filters with the same digest are therefore run, cached and
- * explained alike, and all required conditions end up in the root `all`, where the equality index looks for them.
+ * explained alike, and all required conditions end up in the root `all`, where the index looks for them.
  * Reordering changes no result, because every leaf is decided and reads the payload.
  */
 import { DEPTH_MAX } from '../../../../core/limits/limits.js';

@@ -3,7 +3,7 @@
  * docs/contract/iii-filter.md §4, §6).
  *
  * All numbers are doubles in this language, so `1`, `1.0` and `-0` are stored as the integers they equal, which the
- * equality index can use. The size limit applies to the rounded double, not to the digits as written.
+ * index can use. The size limit applies to the rounded double, not to the digits as written.
  */
 import { III_LIMITS } from '../../../../core/limits/limits.js';
 import type { JsonNumber } from '../../../../core/json/json-node.js';

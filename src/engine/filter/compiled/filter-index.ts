@@ -1,32 +1,43 @@
 /**
- * The equality index picks the filters that have to be evaluated on a record, so that many filters can share one pass
+ * The index picks the filters that have to be evaluated on a record, so that many filters can share one pass
  * (docs/contract/scan-protocol.md §1).
  *
- * Each filter with a top-level equality (see `equality.ts`) is indexed by its literals. For example, with a thousand
- * filters `tenant eq "…"`, the record's `tenant` leads to the few that may match. All others would reject the record
- * and are skipped. A filter that tests a header and the payload is indexed by the header first, then by the payload.
- * `index-tree.ts` builds the tree that this file walks.
+ * Each filter that requires some key, such as a text, a prefix or a range, is indexed by its keys (see `covers.ts`). For
+ * example, with a thousand filters `tenant eq "…"`, the record's `tenant` leads to the few that may match. All others
+ * would reject the record and are skipped. A filter that tests a header and the payload is indexed by the header first,
+ * then by the payload. `index-builder.ts` builds the tree that this file walks.
  *
  * The index must never change a result or a count, so it falls back to evaluation in these cases:
  * - The header block is malformed: every filter that validates it is evaluated, and faults.
  * - The payload is broken or in another codec: every filter that may read it is evaluated, and gives that reason unless
  *   a header decides first.
- * - The value is missing, null or of another type: a filter is evaluated if its policy could still deliver the record
- *   after a fault or mismatch in a later condition. For another type, so are the filters that count a mismatch.
- * - A gate (a test that the index runs once for many filters) faults or finds no value: those filters are evaluated.
+ * - A gate (the checks that the index runs once for many filters) finds that its filters might fault before their key.
+ * - The value is missing, null or of another type, and a gate finds that its filters might fault, or might have a
+ *   mismatch that is delivered or counted.
+ * - Looking the value up takes too much work, or its table doesn't know its type.
  *
  * The index reads a payload only if evaluation would read it too, or if testing the headers for every filter would
- * cost too much. It allocates nothing per record.
+ * cost too much. It allocates no more per record than one evaluation of each condition would.
  */
 import type { FrameTable } from '../../../core/kernel.js';
 import { QUICK_WORK_MAX } from '../../../core/limits/expression-limits.js';
 import { EVALUATIONS_BETWEEN_CHECKS } from '../../../core/limits/limits.js';
 import type { Slots } from '../../../core/record/slots.js';
+import { UNKNOWN } from '../../../core/record/truth.js';
 import { NO_REASON } from '../../../core/record/verdict.js';
 import type { HeaderReader } from './deps.js';
-import type { Branch, Gate, Group, IndexBuilder, IndexNode } from './index-tree.js';
+import type { IndexBuilder } from './index-builder.js';
+import {
+  type Gate,
+  type Group,
+  type IndexNode,
+  type Lookup,
+  SHARING_FILTERS_MIN,
+  SlotLookup,
+  type TableLookup,
+} from './index-tree.js';
 import { ABSENT, UNDECIDED, UNKNOWN_VALUE } from './literal-table.js';
-import type { ProgramRecord } from './record.js';
+import { FAULTED, type ProgramRecord } from './record.js';
 
 /**
  * How many payload bytes can be read (1.5 ns each) in the time one filter takes to reject by headers (15 ns). Within
@@ -37,8 +48,10 @@ const BYTES_PER_EVALUATION = 10;
 /** With this many filters, a payload of any size is parsed first, because one of them is likely to need it. */
 const SHARED_READING_FILTERS_MIN = 64;
 
-/** A gate costs about one evaluation, and a filter may still need its own. With fewer filters, it saves too little. */
-const GATE_FILTERS_MIN = 4;
+/** The states of a filter. It is TAKEN only during `select`, once it is among the candidates. */
+const INACTIVE = 0;
+const ACTIVE = 1;
+const TAKEN = 2;
 
 /**
  * Returns true if a filter rejects the record by its headers alone, with no fault or mismatch, and false if it would
@@ -55,12 +68,12 @@ const FILTERS_AHEAD_MAX = 4;
 /** `skipRejected` evaluates no filter on a larger header block, because the clock isn't read in between. */
 const AHEAD_HEADER_BYTES_MAX = 1024;
 
-export class EqualityIndex {
+export class FilterIndex {
   /** After `select`: the filters to evaluate, in no particular order. */
   readonly candidates: Int32Array;
   /** False if some filter has to be evaluated on every record. */
   readonly maySkipRejected: boolean;
-  /** True if the top level of the index only tests headers. */
+  /** True if the top level of the index only tests equalities of headers. */
   readonly testsHeadersOnly: boolean;
   /** How many evaluations the last `skipRejected` made on the records that it skipped. */
   evaluations = 0;
@@ -69,8 +82,8 @@ export class EqualityIndex {
   private readonly headers: HeaderReader;
   private readonly rejects: RejectsByHeaders;
   private readonly root: IndexNode;
-  /** For each filter: whether it is active in the pass, and the groups that contain it. */
-  private readonly isActive: Uint8Array;
+  /** For each filter: its state in the pass, and the groups that contain it. */
+  private readonly states: Uint8Array;
   private readonly groupsOf: readonly (readonly Group[])[];
 
   /** Only the filters that `builder` has placed are ever candidates. */
@@ -79,19 +92,21 @@ export class EqualityIndex {
     this.headers = headers;
     this.rejects = rejects;
     this.candidates = new Int32Array(builder.groupsOf.length);
-    this.isActive = new Uint8Array(builder.groupsOf.length);
+    this.states = new Uint8Array(builder.groupsOf.length);
     this.root = builder.root;
     this.groupsOf = builder.groupsOf;
     this.maySkipRejected = this.root.filters.length === 0;
-    this.testsHeadersOnly = this.root.testsHeadersOnly;
+    const { headers: onHeaders, sure, guarded, gates } = this.root;
+    this.testsHeadersOnly =
+      sure.length + guarded.length + gates.length === 0 && onHeaders.every((lookup) => lookup instanceof SlotLookup);
   }
 
   /** Activates or deactivates a filter. All filters start inactive. */
   setActive(filter: number, isActive: boolean): void {
-    const value = isActive ? 1 : 0;
-    const change = value - this.isActive[filter]!;
+    const value = isActive ? ACTIVE : INACTIVE;
+    const change = value - this.states[filter]!;
     if (change === 0) return;
-    this.isActive[filter] = value;
+    this.states[filter] = value;
     for (const group of this.groupsOf[filter]!) group.active += change;
   }
 
@@ -101,16 +116,16 @@ export class EqualityIndex {
    */
   select(): number {
     this.count = 0;
-    this.record.work = 0;
     this.visitNode(this.root);
+    for (let at = 0; at < this.count; at++) this.states[this.candidates[at]!] = ACTIVE;
     return this.count;
   }
 
   /** Like `select`, but returns every active filter. */
   selectAll(): number {
     this.count = 0;
-    for (let filter = 0; filter < this.isActive.length; filter++)
-      if (this.isActive[filter] === 1) this.candidates[this.count++] = filter;
+    for (let filter = 0; filter < this.states.length; filter++)
+      if (this.states[filter] === ACTIVE) this.candidates[this.count++] = filter;
     return this.count;
   }
 
@@ -125,7 +140,7 @@ export class EqualityIndex {
     if (headers.readRows === undefined) return from;
     const { slots } = headers;
     const { headerReasons, frameEnds, payloadEnds } = frames;
-    const branches = this.root.headers;
+    const lookups = this.root.headers as readonly SlotLookup[];
     let row = from;
     while (row < end) {
       const past = headers.readRows(row, end);
@@ -133,9 +148,9 @@ export class EqualityIndex {
         if (headerReasons[row] !== NO_REASON || this.evaluations >= EVALUATIONS_BETWEEN_CHECKS) return row;
         const evaluations = this.evaluations;
         const headerBytes = frameEnds[row]! - payloadEnds[row]!;
-        for (let at = 0; at < branches.length; at++) {
-          const branch = branches[at]!;
-          if (branch.active === 0 || this.rejectsAll(branch, bytes, slots, base, headerBytes)) continue;
+        for (let at = 0; at < lookups.length; at++) {
+          const lookup = lookups[at]!;
+          if (lookup.active === 0 || this.rejectsAll(lookup, bytes, slots, base, headerBytes)) continue;
           this.evaluations = evaluations;
           return row;
         }
@@ -145,18 +160,18 @@ export class EqualityIndex {
   }
 
   /**
-   * Returns true if all filters of the branch reject, with NO_REASON, the record whose header slots start at `base`.
+   * Returns true if all filters of the lookup reject, with NO_REASON, the record whose header slots start at `base`.
    */
-  private rejectsAll(branch: Branch, bytes: Uint8Array, slots: Slots, base: number, headerBytes: number): boolean {
-    const found = branch.table.find(bytes, slots, base + branch.slot, this.record.headerTexts.walker);
+  private rejectsAll(lookup: SlotLookup, bytes: Uint8Array, slots: Slots, base: number, headerBytes: number): boolean {
+    const found = lookup.table.find(bytes, slots, base + lookup.slot, this.record.headerTexts.walker);
     if (found === ABSENT) return true;
     if (found === UNKNOWN_VALUE) return false;
-    const { filters, testsHeadersOnly } = found === UNDECIDED ? branch.undecidedFor(slots, base) : branch.nodes[found]!;
-    if (!testsHeadersOnly || filters.length > (found === UNDECIDED ? 0 : FILTERS_AHEAD_MAX)) return false;
+    const { filters, hasGroups } = found === UNDECIDED ? lookup.undecidedFor(slots, base) : lookup.nodes[found]!;
+    if (hasGroups || filters.length > (found === UNDECIDED ? 0 : FILTERS_AHEAD_MAX)) return false;
     slots.base = base;
     for (let at = 0; at < filters.length; at++) {
       const filter = filters[at]!;
-      if (this.isActive[filter] === 0) continue;
+      if (this.states[filter] === INACTIVE) continue;
       const isClockDue = this.evaluations >= EVALUATIONS_BETWEEN_CHECKS || this.record.work > QUICK_WORK_MAX;
       if (isClockDue || headerBytes > AHEAD_HEADER_BYTES_MAX || !this.rejects(filter, bytes)) return false;
       this.evaluations += 1;
@@ -166,64 +181,79 @@ export class EqualityIndex {
 
   private visitNode(node: IndexNode): void {
     this.add(node.filters);
-    for (let at = 0; at < node.headers.length; at++) this.visitHeaderBranch(node.headers[at]!);
-    for (let at = 0; at < node.sure.length; at++) this.visitPayloadBranch(node.sure[at]!);
-    for (let at = 0; at < node.guarded.length; at++) this.visitGuardedBranch(node.guarded[at]!);
+    for (let at = 0; at < node.headers.length; at++) this.visitHeaderLookup(node.headers[at]!);
+    for (let at = 0; at < node.sure.length; at++) this.visitPayloadLookup(node.sure[at]!);
+    for (let at = 0; at < node.guarded.length; at++) this.visitGuardedLookup(node.guarded[at]!);
     for (let at = 0; at < node.gates.length; at++) this.visitGate(node.gates[at]!);
   }
 
   private visitGate(gate: Gate): void {
     if (gate.active === 0) return;
-    const node = gate.active >= GATE_FILTERS_MIN && this.record.hasHeaders() ? gate.next() : null;
-    if (node === null) this.add(gate.filters);
-    else this.visitNode(node);
+    if (gate.active >= SHARING_FILTERS_MIN && this.record.hasHeaders() && gate.isPassed()) this.visitNode(gate.node);
+    else this.add(gate.filters);
   }
 
-  private visitHeaderBranch(branch: Branch): void {
-    if (branch.active === 0) return;
-    if (this.record.hasHeaders()) this.follow(branch);
-    else this.add(branch.filters);
+  private visitHeaderLookup(lookup: Lookup): void {
+    if (lookup.active === 0) return;
+    if (lookup.active >= lookup.filtersMin && this.record.hasHeaders()) this.follow(lookup);
+    else this.add(lookup.filters);
   }
 
   /** Selects among filters that read the payload regardless of the headers. */
-  private visitPayloadBranch(branch: Branch): void {
-    if (branch.active === 0) return;
-    if (this.record.isContentTypeJudged()) this.followPayloadBranch(branch);
-    else this.add(branch.filters);
+  private visitPayloadLookup(lookup: Lookup): void {
+    if (lookup.active === 0) return;
+    if (lookup.active >= lookup.filtersMin && this.record.isContentTypeJudged()) this.followPayloadLookup(lookup);
+    else this.add(lookup.filters);
   }
 
   /** Selects among filters whose header tests may decide before the payload is read. */
-  private visitGuardedBranch(branch: Branch): void {
-    if (branch.active === 0) return;
+  private visitGuardedLookup(lookup: Lookup): void {
+    if (lookup.active === 0) return;
     const { record } = this;
     const isWorthReading =
-      branch.source.isReady ||
-      branch.active >= SHARED_READING_FILTERS_MIN ||
-      record.payloadEnd - record.payloadStart <= branch.active * BYTES_PER_EVALUATION;
-    if (record.hasHeaders() && isWorthReading) this.followPayloadBranch(branch);
-    else this.add(branch.filters);
+      lookup.source.isReady ||
+      lookup.active >= SHARED_READING_FILTERS_MIN ||
+      record.payloadEnd - record.payloadStart <= lookup.active * BYTES_PER_EVALUATION;
+    if (lookup.active >= lookup.filtersMin && record.hasHeaders() && isWorthReading) this.followPayloadLookup(lookup);
+    else this.add(lookup.filters);
   }
 
-  private followPayloadBranch(branch: Branch): void {
-    const { source } = branch;
-    if (source.isReady || source.load()) this.follow(branch);
-    else this.add(branch.filters);
+  private followPayloadLookup(lookup: Lookup): void {
+    const { source } = lookup;
+    if (source.isReady || source.load()) this.follow(lookup);
+    else this.add(lookup.filters);
   }
 
-  private follow(branch: Branch): void {
-    const { source, slot } = branch;
+  private follow(lookup: Lookup): void {
+    if (lookup instanceof SlotLookup) this.followSlot(lookup);
+    else this.followTable(lookup);
+  }
+
+  private followSlot(lookup: SlotLookup): void {
+    const { source, slot } = lookup;
     const { slots, texts } = source;
-    let found = branch.table.find(this.record.bytes, slots, slots.base + slot, texts.walker);
-    if (found === UNKNOWN_VALUE) found = branch.findTyped();
-    if (found >= 0) this.visitNode(branch.nodes[found]!);
-    else if (found === UNDECIDED) this.visitNode(branch.undecidedFor(slots, slots.base));
-    else if (found === UNKNOWN_VALUE) this.add(branch.filters);
+    let found = lookup.table.find(this.record.bytes, slots, slots.base + slot, texts.walker);
+    if (found === UNKNOWN_VALUE) found = lookup.findTyped();
+    if (found >= 0) this.visitNode(lookup.nodes[found]!);
+    else if (found === UNDECIDED) this.visitNode(lookup.undecidedFor(slots, slots.base));
+    else if (found === UNKNOWN_VALUE) this.add(lookup.filters);
+  }
+
+  private followTable(lookup: TableLookup): void {
+    const truth = lookup.find();
+    if (truth === FAULTED) return this.add(lookup.filters);
+    const { nodes, foundKeys, foundCount } = lookup;
+    for (let at = 0; at < foundCount; at++) this.visitNode(nodes[foundKeys[at]!]!);
+    if (truth === UNKNOWN) this.visitNode(lookup.whenEmpty);
   }
 
   private add(filters: readonly number[]): void {
+    const { states } = this;
     for (let at = 0; at < filters.length; at++) {
       const filter = filters[at]!;
-      if (this.isActive[filter] === 1) this.candidates[this.count++] = filter;
+      if (states[filter] !== ACTIVE) continue;
+      states[filter] = TAKEN;
+      this.candidates[this.count++] = filter;
     }
   }
 }
