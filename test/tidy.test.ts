@@ -209,7 +209,7 @@ const FILTER_PARTS: Record<string, readonly string[]> = {
   table: [],
   compiled: ['table/'],
   // A filter's cost depends on whether the engine can index it.
-  advice: ['reference/', 'compiled/equality.ts'],
+  advice: ['reference/', 'compiled/filter-covers.ts'],
   dialect: ['advice/'],
 };
 

@@ -2,6 +2,7 @@
  * The planted mistakes. Each breaks one rule that users rely on, and the comparisons that our tests use must notice.
  * They are grouped by the script in this folder that has to catch them. Add one for a new rule, not for every new line.
  */
+import { INDEX_MUTANTS } from './index-mutants.js';
 import { JSON_SHAPE_MUTANTS } from './json-shapes.js';
 import type { Mutant } from './mutant.js';
 import { ROW_MUTANTS } from './row-mutants.js';
@@ -63,10 +64,10 @@ export const MUTANTS: Readonly<Record<string, readonly Mutant[]>> = {
       to: 'contentType >= 0',
     },
     {
-      rule: 'the equality index keeps the filters that must see a faulty record',
-      file: 'src/engine/filter/compiled/equality-index.ts',
-      from: 'source.load()) this.follow(branch); else this.add(branch.filters);',
-      to: 'source.load()) this.follow(branch);',
+      rule: 'the index keeps the filters that must see a faulty record',
+      file: 'src/engine/filter/compiled/filter-index.ts',
+      from: 'source.load()) this.follow(lookup); else this.add(lookup.filters);',
+      to: 'source.load()) this.follow(lookup);',
     },
     {
       rule: 'a batch never drops a mismatch that should be delivered',
@@ -353,6 +354,7 @@ export const MUTANTS: Readonly<Record<string, readonly Mutant[]>> = {
       to: '',
     },
   ],
+  'check-index': INDEX_MUTANTS,
   'check-protobuf': [
     {
       rule: 'a path finds a negative 64-bit key of a Protobuf map',

@@ -44,6 +44,7 @@ import {
 } from '../random/random-typed.js';
 import { UUID, WRITTEN } from '../random/random-written.js';
 import { Seeded } from '../random/seeded.js';
+import type { IndexCase } from './index-cases.js';
 import { valueOf } from './language-differential.js';
 import { loweredIn } from './languages.js';
 import { shown } from './program.js';
@@ -78,12 +79,12 @@ export function runIndexDifferential(trial: (typeof INDEX_TRIALS)[number], seed:
   return spread;
 }
 
-/** Like `runIndexDifferential`, for the given filters on JSON payloads. */
-export function compareIndexed(dialect: string, texts: readonly string[], payloads: readonly string[]): IndexSpread {
+/** Like `runIndexDifferential`, for one given family and record. */
+export function compareIndexCase({ name, dialect, filterOf, record }: IndexCase): IndexSpread {
+  const texts = Array.from({ length: FAMILY_SIZE }, (_, n) => filterOf(n));
   const filters = texts.map((text) => ({ text, filter: loweredIn(dialect, text) }));
-  const records = payloads.map((payload) => ({ payload: Buffer.from(payload), headerBlock: new Uint8Array(0) }));
   const spread: IndexSpread = {};
-  compareRound({ filters, records, sources: NO_SOURCES }, new Seeded(1), spread, dialect);
+  compareRound({ filters, records: [record], sources: NO_SOURCES }, new Seeded(1), spread, name);
   return spread;
 }
 
@@ -182,7 +183,7 @@ function compareRound(
     const record = explainedRecord(Infinity, bytes, 0, payload.length, payload.length, bytes.length, marks);
     return oracles.map((oracle) => oracle.counted(oracle.evaluate(record, LIMITS), record, LIMITS));
   });
-  const isActive = filters.map(() => random.chance(0.9));
+  const isActive = filters.map((_, at) => at % 10 !== 9);
   const gaps = gapsFor(random, records);
   const runs = [
     ...WALKER_ENGINES.map((engine) => [engine, true] as const),

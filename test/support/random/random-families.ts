@@ -185,8 +185,8 @@ export function randomIiiFamily(random: Seeded, { fields, texts, numbers }: Fami
       const [first, second] = [operators(level + 1), operators(level + 1)];
       return random.pick<Family>([
         () => `{"$any":${first()}}`,
-        () => `{"$any":{"element.a":${first()},"element.b":${second()}}}`,
-        () => `{"$any":{"$or":[{"element.a":${first()}},{"element":${second()}}]}}`,
+        () => `{"$any":{"@.a":${first()},"@.b":${second()}}}`,
+        () => `{"$any":{"$or":[{"@.a":${first()}},{"@":${second()}}]}}`,
       ]);
     }
     return random.pick<Family>([

@@ -99,17 +99,18 @@ const REACH_MIN = 1 / 8;
 export function filterCost(root: Predicate): FilterCost {
   const estimate = new Estimate();
   estimate.visit(root, 1);
-  return { class: filterClass(root), score: Math.ceil(estimate.total(root)), indexable: hasCover(root) };
+  const indexable = hasCover(root);
+  return { class: filterClass(root, indexable), score: Math.ceil(estimate.total(root)), indexable };
 }
 
 /** Returns the cost class without computing the score. */
-export function filterClass(root: Predicate): CostClass {
+export function filterClass(root: Predicate, isIndexable?: boolean): CostClass {
   if (!readsPayload(root)) return 'headers';
   let isHeavy = false;
   forEachLeaf(root, (leaf) => {
     isHeavy ||= isHeavyLeaf(leaf) || searchesOf(leaf) > 0;
   });
-  return isHeavy ? 'heavy' : hasCover(root) ? 'indexed' : 'decode';
+  return isHeavy ? 'heavy' : (isIndexable ?? hasCover(root)) ? 'indexed' : 'decode';
 }
 
 /** Returns true if the leaf costs far more than a comparison on a long text or array. */

@@ -11,6 +11,7 @@
  * Invariant: if each key's value has the key's type but not the key, then the condition is false, unless a check in
  * `before` fails. If a value is missing or of another type, the condition is false or unknown, unless any check fails.
  */
+import { RecentlyUsed } from '../../../core/recently-used.js';
 import type { Leaf, Scalar, ValueSource } from '../ir.js';
 import type { ExpressionLeaf, Term } from '../term.js';
 
@@ -88,6 +89,15 @@ const CHECKS_BEFORE_MAX = 16;
 
 /** The most covers of one `||`. Each combines one cover of every operand. */
 const ALTERNATIVES_MAX = 3;
+
+/** Filters that are alike have the same names. One copy of each saves memory, and hashing it again. */
+const names = new RecentlyUsed<string>(1024, 2 ** 18);
+
+export function internName(name: string): string {
+  const known = names.get(name);
+  if (known === undefined) names.set(name, name, name.length);
+  return known ?? name;
+}
 
 /** Returns a text that is the same for identical values of one kind. */
 export function valueName(value: KeyValue): string {

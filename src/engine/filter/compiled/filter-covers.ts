@@ -37,6 +37,7 @@ import {
   type Cover,
   createRange,
   distinctValues,
+  internName,
   joinByAnd,
   joinByOr,
   type KeyKind,
@@ -46,7 +47,7 @@ import {
   type Subject,
 } from './covers.js';
 import { expressionMayFault } from './expression/term-faults.js';
-import { payloadKey } from './payloads.js';
+import { payloadKey } from './payload-key.js';
 import { describeExpression, nameOf } from './term-covers.js';
 
 /** Fails if the payload can't be read. */
@@ -82,7 +83,8 @@ export interface FilterCovers extends Condition {
 const known = new WeakMap<LoweredFilter, FilterCovers>();
 
 export function coversOf(filter: LoweredFilter): FilterCovers {
-  return known.getOrInsertComputed(filter, findCovers);
+  if (!known.has(filter)) known.set(filter, findCovers(filter));
+  return known.get(filter)!;
 }
 
 function findCovers(filter: LoweredFilter): FilterCovers {
@@ -169,7 +171,7 @@ function describeLeaf(leaf: Leaf, place: Place): Condition {
   const before = hazard === undefined ? NONE : [hazard];
   const covers = findLeafKeys(leaf, lists).map((choice): Cover => {
     const keys = choice.map(({ subject, kind, values, countsMismatch = isRequired ? 'never' : 'always' }): Keys => {
-      const name = [kind, scope, nameOf(subject)].join(' ');
+      const name = internName([kind, scope, nameOf(subject)].join(' '));
       const loops = subject.via === 'tape' ? subject.sources.length - 1 : 0;
       return { name, subject, kind, values, readsPayload: readsPayload(leaf), loops, countsMismatch };
     });
@@ -263,7 +265,7 @@ function findHazard(leaf: ValueLeaf, byteWork: number): Check | undefined {
   const isRegex = leaf.node === 'text' && leaf.kind === 'regex';
   if (!isRegex && !('byteWork' in leaf)) return undefined;
   const limit = isRegex ? `regex ${checkedBytesOf(leaf.pattern)}` : `charge ${byteWork}`;
-  const name = `${limit} ${nameOf(leaf.source)}`;
+  const name = internName(`${limit} ${nameOf(leaf.source)}`);
   return { name, leaf: isRegex ? leaf : createChargeLeaf({ ...leaf, byteWork }), findsFaults: true };
 }
 
@@ -275,7 +277,7 @@ function findMismatchChecks(leaf: ValueLeaf, filter: LoweredFilter | undefined):
     leaf.node === 'compare'
       ? [leaf.op === 'contains', ...new Set(leaf.literals.map(({ kind }) => kind))]
       : leaf.node === 'coerce' && nameOf(leaf.coercion);
-  const name = [leaf.node, types, nameOf(leaf.source), filter && readsTypedHeaders(filter)].join(' ');
+  const name = internName([leaf.node, types, nameOf(leaf.source), filter && readsTypedHeaders(filter)].join(' '));
   const tested: ValueLeaf =
     free.node === 'text' ? { ...free, kind: 'prefix', pattern: '', caseInsensitive: false } : free;
   return [{ name, leaf: tested, findsFaults: false }];

@@ -22,7 +22,7 @@ import {
   TableLookup,
 } from './index-tree.js';
 import { isEquality } from './key-tables.js';
-import { payloadKey } from './payloads.js';
+import { payloadKey } from './payload-key.js';
 import type { IndexParts } from './shared-tests.js';
 
 /** The most nodes on one level for a filter that is under several keys on the level above. */

@@ -22,11 +22,11 @@ import {
   mayBeCompressed,
   readsLeniently,
   readsSchemaReference,
-  readsTyped,
   sourcesOf,
 } from '../ir.js';
 import { wholePacked } from '../term-packed.js';
 import type { FamilySchema, ProgramDeps } from './deps.js';
+import { payloadKey } from './payload-key.js';
 import { isTypedWithoutSchema, PayloadValues, plainCodecOf, type Walk, walkBy, walkersKey } from './payload-values.js';
 import { type ProgramRecord, SlotSource } from './record.js';
 import { SchemaReading } from './schema-reading.js';
@@ -64,35 +64,6 @@ export interface ReadingSetting<Schema extends FamilySchema> {
   readonly finder: SchemaFinder<Schema>;
   /** The slots of headers, by their keys. */
   readonly keySlots: ReadonlyMap<string, number>;
-}
-
-/** A cache, because `payloadKey` is called for each leaf of a filter, in every program that has the filter. */
-const payloadKeys = new WeakMap<LoweredFilter, string>();
-
-/** Filters with the same key read the payload from the same source. */
-export function payloadKey(filter: LoweredFilter): string {
-  const known = payloadKeys.get(filter);
-  if (known !== undefined) return known;
-  const { codec, schemaRefs, readerSchema, payloadBytesMax, depthMax, heedsHeaders } = filter;
-  const rules = [
-    heedsHeaders,
-    readsLeniently(filter),
-    readsTyped(filter),
-    celRulesOf(filter),
-    filter.readsRawBytes,
-    readsSchemaReference(filter) && filter.findsSchemas,
-  ];
-  const key = [
-    codec,
-    payloadBytesMax,
-    depthMax,
-    rules,
-    readerSchema,
-    schemaRefs,
-    JSON.stringify(filter.entryLists),
-  ].join(' ');
-  payloadKeys.set(filter, key);
-  return key;
 }
 
 /** Returns one source per `payloadKey`. The filters of a codec share a walker over the union of their paths. */

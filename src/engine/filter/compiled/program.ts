@@ -68,7 +68,8 @@ import {
 } from './leaf-tests.js';
 import { compileNode } from './logic-tests.js';
 import { type LacksTenant, lacksTenantTest } from './other-tenants.js';
-import { type Payload, payloadKey, payloadSources } from './payloads.js';
+import { payloadKey } from './payload-key.js';
+import { type Payload, payloadSources } from './payloads.js';
 import { coversOf } from './filter-covers.js';
 import { FilterIndex } from './filter-index.js';
 import { IndexBuilder } from './index-builder.js';

@@ -17,7 +17,7 @@ import { type Part, type PartMaker, type SchemaOutline, sharedIn } from '../tabl
 import { type TableJudge, tableJudge } from '../table/table-judge.js';
 import type { FamilySchema } from './deps.js';
 import { payloadLacksTenant } from './other-tenants.js';
-import { payloadKey } from './payloads.js';
+import { payloadKey } from './payload-key.js';
 import type { InspectableProgram, Program } from './program.js';
 import type { LogEntry } from './record.js';
 import type { ProgramValueSources } from './value-reader.js';

@@ -18,6 +18,7 @@ import {
   type Condition,
   createRange,
   distinctValues,
+  internName,
   joinByAnd,
   joinByOr,
   type Keys,
@@ -58,9 +59,9 @@ export function describeExpression(leaf: ExpressionLeaf, scope: string, isRequir
     const comparison = findComparison(term);
     const { subject = term, isContainer = false } = comparison ?? {};
     const whole = loops.reduceRight<Term>((where, loop) => ({ ...loop, quantifier: 'exists', where }), subject);
-    const text = [scope, inputs, nameOf(whole), loops.length, isContainer, workMax].join(' ');
+    const text = internName([scope, inputs, nameOf(whole), loops.length, isContainer, workMax].join(' '));
     const probe: Probe = { via: 'term', leaf: { ...leaf, term: whole, workMax, text }, term: subject, isContainer };
-    const name = `${comparison?.kind} ${text}`;
+    const name = internName(`${comparison?.kind} ${text}`);
     const check: Check = { name, leaf: probe.leaf, probe, findsFaults };
     if (comparison === undefined) return { covers: NONE, checks: [check] };
     const { kind, values } = comparison;
@@ -150,7 +151,7 @@ function compareWith(subject: Term, op: string, others: readonly Term[]): Compar
 export function nameOf(part: object): string {
   return JSON.stringify(part, (name, value: unknown) => {
     if (name === 'written' || name === 'overloads') return undefined;
-    if (name === 'callee') return calleeNumbers.getOrInsertComputed(value as object, () => ++calleeCount);
+    if (name === 'callee') return numberOfCallee(value as object);
     if (typeof value === 'bigint') return { integer: String(value) };
     return typeof value === 'number' && (!Number.isFinite(value) || Object.is(value, -0))
       ? { double: value === 0 ? '-0' : String(value) }
@@ -161,3 +162,8 @@ export function nameOf(part: object): string {
 /** Some functions that only the lowering calls have the name of another. */
 const calleeNumbers = new WeakMap<object, number>();
 let calleeCount = 0;
+
+function numberOfCallee(callee: object): number {
+  if (!calleeNumbers.has(callee)) calleeNumbers.set(callee, ++calleeCount);
+  return calleeNumbers.get(callee)!;
+}

@@ -1,5 +1,5 @@
 /**
- * The equality index: what it skips is rejected, it reads no more than evaluation would, and every rule that keeps a
+ * The index, on equalities: what it skips is rejected, it reads no more than evaluation would, and every rule that keeps a
  * filter from being skipped, one by one.
  */
 import { describe, expect, it } from 'vitest';
@@ -230,7 +230,7 @@ describe('an equality on the payload', () => {
     expect(ask([filters[0]!, both], '{"a":"q"}', BROKEN_BLOCK).found).toEqual([0, 1]);
   });
 
-  it('behind a regex, whose text may be too long, is not used; before one it is', () => {
+  it('behind a regex, whose text may be too long, is not used for few filters; before one it is', () => {
     const regex = { text: { field: 's', kind: 'regex', pattern: 'x' } };
     const behind = document({ all: [regex, eq('a', text('x'))] });
     const before = document({ all: [eq('a', text('x')), regex] });
@@ -239,7 +239,7 @@ describe('an equality on the payload', () => {
     expect(ask([behind, before], '{"a":1}').found).toEqual([0, 1]);
   });
 
-  it('is not used under any, under not, with null, or with literals of several kinds', () => {
+  it('is not used for one filter under any, under not, with null, or with literals of several kinds', () => {
     const others = [
       document({ any: [eq('a', text('x')), eq('b', text('x'))] }),
       document({ not: eq('a', text('x')) }),

@@ -1,0 +1,95 @@
+/** Records on which the index must not skip filters, and which random records hardly ever are. */
+import { encodeHeaders } from '../../../src/engine/segment/header-encode.js';
+import { bareRecords, type RecordBytes } from '../codec/staged-batch.js';
+
+export interface IndexCase {
+  readonly name: string;
+  readonly dialect: string;
+  /** Writes the filter with the number `n`. */
+  readonly filterOf: (n: number) => string;
+  readonly record: RecordBytes;
+  /** The result of at least one filter: `selected`, or a reason. */
+  readonly result: string;
+}
+
+const json = (value: unknown): RecordBytes => bareRecords([Buffer.from(JSON.stringify(value))])[0]!;
+
+const cel = (name: string, filterOf: IndexCase['filterOf'], record: RecordBytes, result: string): IndexCase => ({
+  name,
+  dialect: 'cel',
+  filterOf,
+  record,
+  result,
+});
+
+const LARGE_PATTERN = '[01]{500}';
+/** It is longer than LARGE_PATTERN may read. */
+const LONG_TEXT = 's'.repeat(200_000);
+const zeros = (count: number): number[] => Array<number>(count).fill(0);
+
+export const INDEX_CASES: readonly IndexCase[] = [
+  cel(
+    'a text that is too long for a regex, and lacks its literal',
+    (n) => `s.matches("x${n % 2}y${LARGE_PATTERN}")`,
+    json({ s: LONG_TEXT }),
+    'too_large',
+  ),
+  cel(
+    'such a text before a range that the record is not in',
+    (n) => `s.matches("${LARGE_PATTERN}") && level > ${n}`,
+    json({ s: LONG_TEXT, level: -1 }),
+    'too_large',
+  ),
+  cel(
+    'such a text after a prefix of a missing field',
+    (n) => `path.startsWith("/${n}/") && s.matches("${LARGE_PATTERN}")`,
+    json({ s: LONG_TEXT }),
+    'too_large',
+  ),
+  cel(
+    'a loop that uses up its work on the record',
+    (n) => `l.exists(x, s == "v${n}")`,
+    json({ s: LONG_TEXT, l: zeros(200) }),
+    'too_large',
+  ),
+  cel(
+    'a loop that uses up its work on its own literal',
+    (n) => `l.exists(x, x == "${n}${'v'.repeat(12_000)}")`,
+    json({ l: zeros(3000) }),
+    'too_large',
+  ),
+  cel(
+    'a loop that uses up its work before its key',
+    (n) => `l.exists(x, s != "" && x == "v${n}")`,
+    json({ s: LONG_TEXT, l: Array<string>(200).fill('') }),
+    'too_large',
+  ),
+  cel(
+    'a match at the end of a list that is too long to look up',
+    (n) => `"x${n}" in tags`,
+    json({ tags: [...Array<string>(20_000).fill('tag'), 'x3', 'x4'] }),
+    'selected',
+  ),
+  cel(
+    'a match after a text that almost has every key at every byte',
+    (n) => `s.contains("${'a'.repeat(100)}b${n}.")`,
+    json({ s: `${'a'.repeat(5000)}b3.${'a'.repeat(100)}b4.` }),
+    'selected',
+  ),
+  cel(
+    'a 32-bit float between bounds that cross',
+    () => 'headers.n >= 19.99 && headers.n <= 19.989999771118164',
+    { ...json({}), headerBlock: encodeHeaders([{ key: 'n', value: { kind: 'f32', value: 19.99 } }]) },
+    'selected',
+  ),
+  {
+    name: 'a mismatch beside an integer that has no order with doubles',
+    dialect: 'laser',
+    filterOf: (n) => {
+      const below = (field: string) => ({ pred: { field, op: 'lt', value: { kind: 'double', value: n + 0.5 } } });
+      return JSON.stringify({ v: 1, evaluator_version: 1, codec: 'json', expr: { all: [below('a'), below('b')] } });
+    },
+    record: bareRecords([Buffer.from('{"a":9007199254740993,"b":"text"}')])[0]!,
+    result: 'type_mismatch',
+  },
+];
