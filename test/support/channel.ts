@@ -3,6 +3,8 @@ import { once } from 'node:events';
 import { WebSocket } from 'ws';
 import { decodeMsgpack, encodeMsgpack } from '../../src/api/msgpack.js';
 
+export const CHANNEL_WORKER = new URL('../../dist/test/support/channel-worker.js', import.meta.url);
+
 export interface TestChannel {
   readonly socket: WebSocket;
   /** Resolves with the close code. */

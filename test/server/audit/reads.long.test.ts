@@ -6,6 +6,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished }
 import type { AuditLine } from '../../../src/server/audit/audit.js';
 import { READING_ROUTES } from '../../../src/server/http/audit/reading-routes.js';
 import { allRoutes } from '../http/all-routes.js';
+import { batch, openChannel } from '../../support/channel.js';
 import { connections, eventually, framesOfText, open } from '../../support/http-service.js';
 import { ALL, AuditStage, fileOf, inStore, keyOf, LARGE, onBroker, PERIOD_MS, reading } from './stage.js';
 import { RECORDS, SECRET } from './stage.js';
@@ -105,13 +106,26 @@ describe('each route that reads', () => {
     skipRecord: [`${GROUP}/offsets/skip`, { store: 'shop', partition_id: 0, offset: 6 }, { records: 0, counted: 1 }],
   };
 
-  it.each([...READING_ROUTES])('%s names the caller and the topic, and counts', async (id) => {
-    const [path, body, line, method] = REQUESTS[id]!;
-    const { status, text } = await stage.send('owner', path, body, method);
-    expect(status, text).toBe(200);
-    const who = { caller: 'owner', login: 'key', address: '127.0.0.1', topic: 'orders', outcome: 'ok' };
-    const filter = id === 'listFields' ? {} : { filter_digest: expect.stringMatching(/^\w{64}$/) };
-    expect(lines()).toContainEqual(expect.objectContaining({ ...who, ...filter, ...line }));
+  it.each([...READING_ROUTES].filter((id) => id !== 'openChannel'))(
+    '%s names the caller and the topic, and counts',
+    async (id) => {
+      const [path, body, line, method] = REQUESTS[id]!;
+      const { status, text } = await stage.send('owner', path, body, method);
+      expect(status, text).toBe(200);
+      const who = { caller: 'owner', login: 'key', address: '127.0.0.1', topic: 'orders', outcome: 'ok' };
+      const filter = id === 'listFields' ? {} : { filter_digest: expect.stringMatching(/^\w{64}$/) };
+      expect(lines()).toContainEqual(expect.objectContaining({ ...who, ...filter, ...line }));
+    },
+  );
+
+  it('openChannel names the caller, and counts the matches in its own records', async () => {
+    const channel = await openChannel(stage.service, { authorization: `Bearer ${keyOf('owner')}` });
+    for (const message of [{ add: { id: 'f', ...LARGE } }, batch(...RECORDS), batch(...RECORDS)])
+      await channel.send(message);
+    channel.socket.close();
+    await eventually(async () => (await connections(stage.service)) === 0);
+    const line = { caller: 'owner', via: 'channel', inline: true, outcome: 'ok', records: 0, counted: 8 };
+    expect(lines()).toMatchObject([line]);
   });
 
   it('notes a caller without a valid key, which no other route does', async () => {

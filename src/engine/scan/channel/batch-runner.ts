@@ -20,10 +20,8 @@ import type { SliceRunner } from '../slice.js';
 import { CONTROL_CELLS, type ScanState, type SliceCounters, type SliceTask } from '../task.js';
 import { CompiledLists } from './compiled-lists.js';
 import { Findings } from './findings.js';
+import { isTurnOver } from './is-turn-over.js';
 import type { Batch, BatchesReply, BatchesTask, BatchProgress } from './task.js';
-
-/** A task runs for at least this long before it gives way to an urgent one. A slice of 1 MiB takes about as long. */
-const TURN_MS_MIN = 0.5;
 
 /** Frames are a little larger than their message, unless the records are tiny. */
 const ROOM_PER_MESSAGE_BYTE = 1.25;
@@ -143,7 +141,6 @@ export class BatchRunner {
       if (findings.replyBytes > CHANNEL_REPLY_BYTES_MAX) return TOO_MANY_MATCHES;
       state = reply.ok.done ? null : reply.ok.state;
       if (reply.ok.done) list += 1;
-      if (runner.compiler.schemaCache.hasWanted) return pause();
       if (list < lists.length && this.#isOver(turn, bounds.timeMaxMs)) return pause();
     }
     return findings.toReply();
@@ -152,9 +149,7 @@ export class BatchRunner {
   /** True if the task must give its worker back. */
   #isOver({ startedAtMs }: Turn, timeMaxMs: number): boolean {
     const { deps, compiler } = this.#runner;
-    const elapsedMs = deps.clock.nowMs() - startedAtMs;
-    if (elapsedMs >= timeMaxMs || compiler.schemaCache.hasWanted) return true;
-    return elapsedMs >= TURN_MS_MIN && deps.isUrgentlyAwaited?.() === true;
+    return compiler.schemaCache.hasWanted || isTurnOver(deps, startedAtMs, timeMaxMs);
   }
 }
 

@@ -11,15 +11,17 @@ import { Refusal } from '../../../core/error-codes.js';
 import { withExtraTime } from '../../../core/extra-time.js';
 import type { Steps } from '../../../core/steps.js';
 import { withoutGuesses } from '../../../api/findings.js';
+import type { FilterWarning } from '../../filter/dialect/compiled-filter.js';
 import type { CompileCost } from '../compile/compilations.js';
 import type { CompiledFilterEntry, CompiledScan, ScanCompiler } from '../compile/compile.js';
 import { entriesBytes } from '../compile/compiled-memory.js';
-import { validateFilter } from '../compile/filter-tasks.js';
+import { stricterRules } from '../compile/filter-tasks.js';
 import { noCounters } from '../counters.js';
 import type { FilterEntrySpec } from '../plan/spec.js';
 import type { SliceRunner } from '../slice.js';
 import type { SliceCounters } from '../task.js';
 import { LIST_CLOSED, LIST_IN_USE, PackedList } from './plan-list.js';
+import { isTurnOver } from './is-turn-over.js';
 import type { ChannelFilter, Join, JoinResult, JoinsTask, ListVersion } from './task.js';
 
 export interface CompiledList {
@@ -52,12 +54,12 @@ export class CompiledLists {
 
   /** Compiles new filters until the task's time is up, or another shard needs the worker. */
   check({ joins, timeMaxMs }: JoinsTask): JoinResult[] {
-    const { clock, isUrgentlyAwaited } = this.#runner.deps;
-    const endsAtMs = clock.nowMs() + timeMaxMs;
+    const { deps } = this.#runner;
+    const startedAtMs = deps.clock.nowMs();
     const results: JoinResult[] = [];
     for (const join of joins) {
       results.push(withExtraTime(() => this.#checkOne(join)));
-      if (clock.nowMs() >= endsAtMs || isUrgentlyAwaited?.() === true) break;
+      if (isTurnOver(deps, startedAtMs, timeMaxMs)) break;
     }
     return results;
   }
@@ -95,8 +97,12 @@ export class CompiledLists {
     const compiler = this.#compiler;
     try {
       const cost = { counters: noCounters(), bytes: 0 };
-      const { memory } = compiler.compileEntry(withStart(filter), compiler.schemaCache.seenBy(schemas, true), cost);
-      const found = filter.resolved === undefined ? validateFilter(compiler, { filter, schemas }).warnings : [];
+      const seen = compiler.schemaCache.seenBy(schemas, true);
+      let found: readonly FilterWarning[] = [];
+      // As in a scan, a saved filter gets no warnings.
+      const onWarnings = filter.resolved ? undefined : (warnings: typeof found): void => void (found = warnings);
+      const { entry, memory } = compiler.compileEntry(withStart(filter), seen, cost, onWarnings);
+      if (onWarnings !== undefined) found = found.concat(stricterRules(entry.lowered));
       return { bytes: memory.compiledBytes + memory.linkedBytes + entriesBytes(1), warnings: withoutGuesses(found) };
     } catch (thrown) {
       if (!(thrown instanceof Refusal)) throw thrown;

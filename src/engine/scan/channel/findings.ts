@@ -57,7 +57,10 @@ export class Findings {
       ({ id }) => id,
     );
     return {
-      matches: [...byId].map(([id, pieces]) => ({ id, offsets: pieces.flatMap(({ offsets }) => offsets) })),
+      matches: [...byId].map(([id, pieces]) => ({
+        id,
+        offsets: ([] as number[]).concat(...pieces.map(({ offsets }) => offsets)),
+      })),
       left_out: mergeLeftOut(parts.flatMap((part) => part.left_out)),
     };
   }

@@ -57,6 +57,7 @@ import {
   FilterCompiler,
   filterKeysOf,
   isUnfiltered,
+  type OnWarnings,
   REFUSED,
   type RunnableFilter,
 } from './filter-compiler.js';
@@ -251,14 +252,20 @@ export class ScanCompiler {
     return { ...this.filters.runnableOf(filter, compiled, schemas), canonical: compiled.canonical };
   }
 
-  /** Finds or compiles one entry, for a list that the caller puts together and `link`s. Throws the entry's refusal. */
+  /**
+   * Finds or compiles one entry, for a list that the caller puts together and `link`s. Throws the entry's refusal. With
+   * `onWarnings`, it compiles even a cached filter.
+   */
   compileEntry(
     entry: FilterEntrySpec,
     schemas: SeenSchemas,
     cost: CompileCost,
+    onWarnings?: OnWarnings,
   ): Pick<CompileResult, 'memory'> & { readonly entry: CompiledFilterEntry } {
     const [key] = finishSteps(filterKeysOf([entry], schemas));
-    const result = this.resultFinder({ filters: [entry], schemas: [] }, schemas, cost)(key!, entry);
+    const result = onWarnings
+      ? this.filters.add(key!, entry, schemas, 0, onWarnings)
+      : this.resultFinder({ filters: [entry], schemas: [] }, schemas, cost)(key!, entry);
     return { entry: this.checkedEntry(entry, result), memory: result.memory };
   }
 

@@ -13,7 +13,7 @@ import { withExtraTime } from '../../../core/extra-time.js';
 import { hidesFields, tableFormOf } from '../../../core/options/filter-options.js';
 import { RecentlyUsed } from '../../../core/recently-used.js';
 import { mapInSteps, type Steps } from '../../../core/steps.js';
-import type { CompiledFilter } from '../../filter/dialect/compiled-filter.js';
+import type { CompiledFilter, FilterWarning } from '../../filter/dialect/compiled-filter.js';
 import { compileFilter } from '../../filter/dialect/dialects.js';
 import type { KnownSchemas } from '../../filter/dialect/known-schemas.js';
 import { type EvaluationLimits, EVERYTHING, type LoweredFilter, NOTHING, schemaIdsOf } from '../../filter/ir.js';
@@ -41,6 +41,8 @@ export type CompileResult = { readonly memory: FilterMemory } & (
   | { readonly filter: RunnableFilter }
   | { readonly problem: Problem }
 );
+
+export type OnWarnings = (warnings: readonly FilterWarning[]) => void;
 
 /** Cached under the plain key of a filter that names schemas. Its result is under that key plus their digest. */
 interface ListedSchemas {
@@ -82,10 +84,17 @@ export class FilterCompiler {
 
   /**
    * Compiles a filter and caches the result. Requests share the result if the schemas that the filter depends on are
-   * the same. `schemaBytes` is the filter's share of the memory of `schemas`.
+   * the same. `schemaBytes` is the filter's share of the memory of `schemas`. `onWarnings` gets the warnings about
+   * likely mistakes, which are otherwise not looked for.
    */
-  add(key: string, entry: FilterSpec, schemas: SeenSchemas, schemaBytes: number): CompileResult {
-    const result = this.resultOf(entry, schemas);
+  add(
+    key: string,
+    entry: FilterSpec,
+    schemas: SeenSchemas,
+    schemaBytes: number,
+    onWarnings?: OnWarnings,
+  ): CompileResult {
+    const result = this.resultOf(entry, schemas, onWarnings);
     const bytes = result.memory.compiledBytes;
     // Only rewriters keep a reference to `schemas`. Other filters look up a record's schema through their program.
     const keepsSchemas = 'filter' in result && (result.filter.rewriter ?? result.filter.table) !== undefined;
@@ -119,7 +128,7 @@ export class FilterCompiler {
     let compiled: CompiledFilter;
     this.hiding.checkSecret(filter);
     try {
-      compiled = withExtraTime(() => this.parse(filter, schemas, seeksMistakes, latest));
+      compiled = withExtraTime(() => this.parse(filter, schemas, { seeksMistakes, mayLack: seeksMistakes }, latest));
     } catch (thrown) {
       throw thrown instanceof Refusal ? new Refusal(inRequest(thrown.problem, filter)) : thrown;
     }
@@ -147,10 +156,12 @@ export class FilterCompiler {
     };
   }
 
-  private resultOf(entry: FilterSpec, schemas: SeenSchemas): CompileResult {
+  private resultOf(entry: FilterSpec, schemas: SeenSchemas, onWarnings?: OnWarnings): CompileResult {
     if (isUnfiltered(entry)) return { filter: UNFILTERED, memory: NO_MEMORY };
     try {
-      const filter = this.runnableOf(entry, this.parse(entry, schemas), schemas);
+      const compiled = this.parse(entry, schemas, { seeksMistakes: onWarnings !== undefined, mayLack: false });
+      const filter = this.runnableOf(entry, compiled, schemas);
+      onWarnings?.(compiled.warnings);
       return { filter, memory: filterMemory(entry, filter) };
     } catch (thrown) {
       if (!(thrown instanceof Refusal)) throw thrown;
@@ -162,7 +173,7 @@ export class FilterCompiler {
   private parse(
     filter: FilterTextSpec,
     schemas: SeenSchemas,
-    seeksMistakes = false,
+    { seeksMistakes, mayLack }: { readonly seeksMistakes: boolean; readonly mayLack: boolean },
     latest?: KnownSchemas['latest'],
   ): CompiledFilter {
     const known = {
@@ -171,7 +182,7 @@ export class FilterCompiler {
         if (problem !== undefined) throw new Refusal(problem);
         return schemas.find(id);
       },
-      mayLack: seeksMistakes,
+      mayLack,
       latest,
     };
     const { filterOptions } = filter;

@@ -54,7 +54,7 @@ export function validateFilter(compiler: ScanCompiler, task: Omit<ValidateTask, 
 }
 
 /** Warns if the filter's dialect decodes so strictly that it can't read what common producers write. */
-function stricterRules({ isLenient, codec, root }: LoweredFilter): FilterWarning[] {
+export function stricterRules({ isLenient, codec, root }: LoweredFilter): FilterWarning[] {
   if (isLenient === true || !readsPayload(root) || codec === 'json') return [];
   const rule =
     codec === 'cbor'

@@ -94,7 +94,7 @@ export class BatchTasks<Message extends BatchMessage> {
     let taken: WaitingBatch<Message>[];
     let reply: WorkerReply<BatchesReply>;
     try {
-      await this.#memory.waitForReplyMemory();
+      if (this.#running === 0) await this.#memory.waitForReplyMemory();
       // Decoding can't pause, so large batches never get all workers at once.
       if (isLarge(this.#waiting[0]!)) permits.push(await acquireOrRefuse(admission.largeBodies, ask, options, closed));
       const mayBeLarge = permits.length > 0;
@@ -123,7 +123,9 @@ export class BatchTasks<Message extends BatchMessage> {
     const first = waiting[0]!;
     if (isLarge(first) && !mayBeLarge) return [];
     const idleWorkers = Math.max(this.#scope.options.admission.turns.units - this.#running, 1);
-    const countMax = first.losses > 0 ? 1 : Math.max(waiting.length / idleWorkers, TASK_MS_MIN / this.#batchMs);
+    // The registry's answers for one batch may be too old for the next.
+    const isAlone = first.losses > 0 || first.met !== undefined;
+    const countMax = isAlone ? 1 : Math.max(waiting.length / idleWorkers, TASK_MS_MIN / this.#batchMs);
     let [count, bytes] = [1, first.message.bytes.length];
     for (; count < Math.min(countMax, waiting.length); count++) {
       const { message, progress, losses } = waiting[count]!;

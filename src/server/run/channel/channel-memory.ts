@@ -20,7 +20,8 @@ const NO_MEMORY =
   'holds every filter, so a smaller pool.workers also helps.';
 
 export class ChannelMemory {
-  /** The bytes of the unanswered messages. */
+  /** The number of unanswered messages, and their bytes. */
+  messageCount = 0;
   messageBytes = 0;
   /** The part of `messageBytes` that large messages have reserved for themselves. */
   reservedBytes = 0;
@@ -40,8 +41,9 @@ export class ChannelMemory {
     const { inlineBytes, turns } = admission;
     if (this.messageBytes <= UNCOUNTED_CHANNEL_BYTES) return false;
     if (inlineBytes.waiting > 0 || inlineBytes.isOverdrawn(this.#scope.shard) || memory?.isFull === true) return true;
-    // Large messages are bounded by their budget, and several must be read to keep several workers busy.
-    return this.messageBytes - this.reservedBytes >= 2 * turns.units * TASK_BATCH_BYTES_MAX;
+    // Two tasks for each worker keep the pool busy, however large the messages are.
+    const tasksMax = 2 * turns.units;
+    return this.messageCount >= tasksMax && this.messageBytes >= tasksMax * TASK_BATCH_BYTES_MAX;
   }
 
   /** How many bytes of replies the channel may hold before it stops making more. */
@@ -51,7 +53,7 @@ export class ChannelMemory {
     return isScarce ? UNCOUNTED_CHANNEL_BYTES : UNREAD_REPLY_BYTES_MAX;
   }
 
-  /** Waits while other replies use up the memory for pages, unless this channel's own replies may be the cause. */
+  /** Waits while other replies use up the memory for pages, unless this channel holds some. It must have no running task. */
   async waitForReplyMemory(): Promise<void> {
     const { options, shard, closed } = this.#scope;
     const { admission, clock } = options;

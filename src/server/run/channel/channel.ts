@@ -238,6 +238,7 @@ export class Channel {
   }
 
   #countMessage({ bytes, budget }: Message, by: 1 | -1): void {
+    this.#memory.messageCount += by;
     this.#memory.messageBytes += by * bytes.length;
     if (budget !== undefined) this.#memory.reservedBytes += by * bytes.length;
   }

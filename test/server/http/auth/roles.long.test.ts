@@ -74,10 +74,11 @@ function requestsOn(topic: Topic): Request[] {
     buildIndex: { ...scan, segments: [{ store: 'data', path: `kafka/${topic}/0/0.ndjson`, sealed: true }] },
   };
   const names = { ...source, group: 'billing', name: `${topic}-eu`, id: String(TOPICS.indexOf(topic) + 1) };
+  const queries: Record<string, string> = { listTopics: '?source=kafka', openChannel: `?stream=kafka&topic=${topic}` };
   return allRoutes(names).map(({ id, method, path, example }) => ({
     id,
     method,
-    path: { listTopics: `${path}?source=kafka`, getGroupById: path.replace(/\d+$/, groupIds.get(topic)!) }[id] ?? path,
+    path: id === 'getGroupById' ? path.replace(/\d+$/, groupIds.get(topic)!) : path + (queries[id] ?? ''),
     body: bodies[id] ?? (example && { ...example, operation_id: undefined }),
   }));
 }
@@ -104,7 +105,8 @@ const ANY_KEY = 'getCapabilities getMe getSignIn getOperation getLiveness getRea
 const TRIALS = 'validateFilter testFilter listViews getKafkaLoad';
 const BROWSING = `${TRIALS} listSources listTopics listSchemas listGroups`;
 const SEARCHING =
-  'scan streamScan search listFields previewFilter diffFilters getGroup getGroupById getOffsets getView getViewHistory';
+  'scan streamScan openChannel search listFields previewFilter diffFilters ' +
+  'getGroup getGroupById getOffsets getView getViewHistory';
 const WATCHING =
   'getGroup getGroupById getGroupFilter testGroupFilter getFilter listRevisions getView checkView checkFilter ' +
   'getViewHistory ' +

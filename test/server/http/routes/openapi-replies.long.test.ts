@@ -128,8 +128,15 @@ it('every route answers its first example request with its example reply', async
   broker.commits.set('billing', VIEW.name);
   await check('rewindViewGroups');
 
-  // These replies are too long to show, so their examples are excerpts. Two routes have only frames.
-  expect([...unchecked.keys()]).toEqual(['streamScan', 'search', 'getMetrics', 'getStats', 'getOpenApi']);
+  // These replies are too long to show, so their examples are excerpts. Two routes have only frames, and a channel has no body.
+  expect([...unchecked.keys()]).toEqual([
+    'streamScan',
+    'openChannel',
+    'search',
+    'getMetrics',
+    'getStats',
+    'getOpenApi',
+  ]);
 });
 
 it('the example scan streams the example frames', async () => {
