@@ -76,8 +76,16 @@ export const SETTINGS = {
         'Names under which [browsers](operating/access-control.md) may reach the service, ' +
         'besides `localhost` and its addresses.',
     }),
-    json_body_max: size('8 MiB', { min: '1 KiB', max: JSON_BODY_BYTES_MAX, doc: 'Largest JSON body.' }),
-    msgpack_body_max: size('65 MiB', { min: '1 KiB', max: MSGPACK_BODY_BYTES_MAX, doc: 'Largest MessagePack body.' }),
+    json_body_max: size('8 MiB', {
+      min: '1 KiB',
+      max: JSON_BODY_BYTES_MAX,
+      doc: 'Largest JSON body, or text message on a channel.',
+    }),
+    msgpack_body_max: size('65 MiB', {
+      min: '1 KiB',
+      max: MSGPACK_BODY_BYTES_MAX,
+      doc: 'Largest MessagePack body, or binary message on a channel.',
+    }),
     headers_max: size('16 KiB', {
       min: '1 KiB',
       max: '64 KiB',
@@ -144,17 +152,17 @@ export const SETTINGS = {
     scans_per_shard: integer(16, {
       min: 1,
       max: 65_536,
-      doc: 'Most concurrent scans of one [shard](concepts.md#shards), and also its most open searches.',
+      doc: 'Most concurrent scans of one [shard](concepts.md#shards), and also its most open searches. A shard may have 16 times as many [channels](contract/channel.md#limits).',
     }),
     scans_total: integer(64, {
       min: 1,
       max: 65_536,
-      doc: 'Most scans that run at once, over all shards. The same limit applies to open searches. Further scans wait in a fair queue for up to 10 s. [Shards with little load](contract/scan-protocol.md#4-admission) share a reserve of 25% on top.',
+      doc: 'Most scans that run at once, over all shards. The same limit applies to open searches, and 16 times the limit to channels. Further scans wait in a fair queue for up to 10 s. [Shards with little load](contract/scan-protocol.md#4-admission) share a reserve of 25% on top.',
     }),
     scans_per_caller: integer(0, {
       min: 0,
       max: 65_536,
-      doc: 'Most scans and open searches of one API key, or of one user with tokens. Further requests get 429. 0 sets no limit.',
+      doc: 'Most scans, open searches and channels of one API key, or of one user with tokens. Further requests get 429. 0 sets no limit.',
     }),
     queue_per_shard: integer(0, {
       min: 0,
