@@ -224,7 +224,8 @@ async function startWithCatalog(config: Config, options: ServiceOptions, renewal
   const app = await buildApp(appOptions, RESOURCES, new GroupGauges(appOptions));
   const loopDelays = monitorEventLoopDelay({ resolution: LOOP_DELAY_PERIOD_MS });
   const memory = new MemoryGuard(config.memory.max, () => running().pool.collectGarbage());
-  PROCESS_ROOMS.limitTo(computeMemoryShares(config.memory.max, workers).searchBytes);
+  const shares = computeMemoryShares(config.memory.max, workers);
+  PROCESS_ROOMS.limitTo(shares.searchBytes);
   runtime = await startRuntime({
     config: { ...config, brokers: readableBrokers(config) },
     workers,
@@ -247,6 +248,7 @@ async function startWithCatalog(config: Config, options: ServiceOptions, renewal
       ScanPool.start(
         {
           ...poolOptions,
+          channelFilterBytes: shares.channelFilterBytes,
           onRestart: (reason) => {
             metrics.recordWorkerRestart(reason);
             log.error({ reason }, 'a worker was replaced');

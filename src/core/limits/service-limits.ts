@@ -116,6 +116,11 @@ export const SHARD_NAME_BYTES_MAX = 64;
  */
 export const WORKER_HEAP_MIB_MAX = 512;
 
+/** Adds room for the filters of channels, which no cache evicts. They may take half as much again as is estimated. */
+export function computeWorkerHeapMib(channelFilterBytes: number): number {
+  return WORKER_HEAP_MIB_MAX + Math.ceil((1.5 * channelFilterBytes) / 2 ** 20);
+}
+
 /**
  * The memory that the default pool leaves for each worker, and for the main thread. A worker that scans JSON records of
  * 16 MiB takes about 200 MiB (docs/operating/sizing.md). Above its memory limit, a container is killed as a whole.

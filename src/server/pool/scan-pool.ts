@@ -16,7 +16,7 @@ import { Piscina } from 'piscina';
 import type { Problem } from '../../core/error-codes.js';
 import { startCollection } from '../../core/shared-garbage.js';
 import { PAYLOAD_BYTES_MAX } from '../../core/limits/limits.js';
-import { WORKER_HEAP_MIB_MAX, WORKER_YOUNG_MIB_MAX } from '../../core/limits/service-limits.js';
+import { computeWorkerHeapMib, WORKER_YOUNG_MIB_MAX } from '../../core/limits/service-limits.js';
 import type { WorkerReply, WorkerTask } from '../../engine/scan/task.js';
 import type { WorkerSetup } from '../../engine/scan/worker-setup.js';
 import { filtersOf } from './carried.js';
@@ -42,6 +42,8 @@ export interface PoolOptions {
   /** Threads, at least 1. */
   readonly workers: number;
   readonly setup: WorkerSetup;
+  /** The estimated memory that channels' filters may take in each worker. Its heap grows by that; by default, by none. */
+  readonly channelFilterBytes?: number;
   /** A task that uses more CPU time than this is stopped with its worker (docs/contract/scan-protocol.md §4). */
   readonly killAfterMs: number;
   /** Called after a worker was lost. Its replacement is already starting. */
@@ -96,7 +98,7 @@ export class ScanPool {
       // A thread gets only one Piscina task, so it never waits for another.
       atomics: 'disabled',
       resourceLimits: {
-        maxOldGenerationSizeMb: WORKER_HEAP_MIB_MAX,
+        maxOldGenerationSizeMb: computeWorkerHeapMib(options.channelFilterBytes ?? 0),
         maxYoungGenerationSizeMb: WORKER_YOUNG_MIB_MAX,
       },
       workerData: threadSetup,

@@ -55,6 +55,11 @@ it.each(['--max-old-space-size=128', '--max-old-space-size=4096', '--max-semi-sp
   },
 );
 
+it("a worker's heap has room for the filters of channels beside its caches", async () => {
+  const { pool } = await start({ channelFilterBytes: 1000 * 2 ** 20 });
+  expect(await pool.run(taskOf('heap'))).toEqual({ ok: (WORKER_HEAP_MIB_MAX + 1500 + WORKER_YOUNG_MIB_MAX) * 2 ** 20 });
+});
+
 it('open pages move to the worker instead of being copied', async () => {
   const { pool } = await start();
   const bytes = new Uint8Array(1024);
