@@ -12,7 +12,7 @@
  * A slice costs nothing for such filters either. They share a row of the `ProgressTable`, and this class works on rows.
  *
  * Invariants:
- * - A filter leaves the shared row before it gets a pager or leaves a record out.
+ * - A filter leaves the shared row before it gets a pager, or when it treats a record unlike most of that row.
  * - Filters that stop together close their pages in the order of the request.
  * - A filter is waiting, active or stopped.
  * - A filter's row in the `ProgressTable` is settled (brought up to date) before any call to its `FilterPager`.
@@ -20,14 +20,23 @@
  */
 import { OVERHEAD_PER_RECORD } from '../../core/limits/page-limits.js';
 import type { FrameTable } from '../../core/kernel.js';
-import { type Outcome, type Reason, REASON_NAMES } from '../../core/record/verdict.js';
+import { FAULT, type Outcome, REASON_NAMES, reasonOf, TOO_LARGE, verdictOf } from '../../core/record/verdict.js';
 import type { Frame } from '../segment/frame.js';
 import type { ChunkWanted } from '../source/log-chunk.js';
 import type { CompiledFilterEntry } from './compile/compile.js';
 import { addTo } from './counters.js';
-import { type Ending, FilterPager, type FrameLocation, type SliceContext, type Taken } from './pages/filter-pager.js';
+import { alwaysDrops } from './output.js';
+import {
+  countDropped,
+  type Ending,
+  FilterPager,
+  type FrameLocation,
+  type SliceContext,
+  type Taken,
+} from './pages/filter-pager.js';
 import type { ProgramActivity } from './program-activity.js';
-import { FIRST_ROW, type ProgressTable, REJECTED_COUNT, type Row } from './progress-table.js';
+import { FIRST_ROW, type ProgressTable, REJECTED_COUNT } from './progress-table.js';
+import { RowState } from './row-state.js';
 import type { FilterChange, OpenPageState } from './task.js';
 import { WaitingFilters } from './waiting-filters.js';
 
@@ -53,40 +62,6 @@ const UNVALIDATED = 11;
 /** PERF: a thread runs one slice at a time, and a new array would take a twentieth of a small slice. */
 const PASS = new Float64Array(UNVALIDATED + 1);
 
-/** What a slice knows about a row, beside the row's cells. */
-class RowState {
-  readonly row: Row;
-  isActive = false;
-  /** The totals up to which the row is settled, and the totals at which its budgets run out. */
-  settledRecords = 0;
-  settledBytes = 0;
-  settledUnvalidated = 0;
-  lastRecords = 0;
-  lastBytes = 0;
-  /** The records that it examined in earlier slices. */
-  readonly examinedBefore: number;
-  pager: FilterPager | undefined;
-  /** The page that the previous slice left open, until a pager takes it over. */
-  page: OpenPageState | undefined;
-
-  constructor(row: Row, examinedBefore: number) {
-    this.row = row;
-    this.examinedBefore = examinedBefore;
-  }
-
-  /** Returns the state of a row that was copied from this one, which is shared and so has no page. */
-  copyFor(row: Row): RowState {
-    const copy = new RowState(row, this.examinedBefore);
-    copy.isActive = this.isActive;
-    copy.settledRecords = this.settledRecords;
-    copy.settledBytes = this.settledBytes;
-    copy.settledUnvalidated = this.settledUnvalidated;
-    copy.lastRecords = this.lastRecords;
-    copy.lastBytes = this.lastBytes;
-    return copy;
-  }
-}
-
 export class ActiveFilters {
   /** The number of active filters. */
   activeCount = 0;
@@ -101,6 +76,9 @@ export class ActiveFilters {
   private readonly states: RowState[] = [];
   private readonly pass = PASS.fill(0);
   readonly waiting: WaitingFilters;
+  /** Filters of the shared row that leave out the current record, all with one outcome. `passed` counts that. */
+  private readonly leavingOut: number[] = [];
+  private leavingOutcome: Outcome = 0;
 
   /** `pages` are the reply pages that the previous slice left open. */
   constructor(
@@ -204,23 +182,26 @@ export class ActiveFilters {
 
   /** Hands a match or a fault on the current record to the filter's pager. */
   take(filter: number, outcome: Outcome, bytes: Uint8Array, frame: Frame, location: FrameLocation): Taken {
+    // A page names the records that were too large.
+    const needsNoPage = reasonOf(outcome) !== TOO_LARGE && alwaysDrops(this.entries[filter]!, outcome);
+    if (needsNoPage && this.leaveOutTogether(filter, outcome)) {
+      this.context.sparse?.noteLeftOut(filter, frame.offset, reasonOf(outcome));
+      return 'taken';
+    }
     const state = this.ownState(filter);
     this.settle(state);
     const pager = this.pager(state);
     const taken = pager.take(outcome, bytes, frame, location);
-    if (!pager.isRunning) {
-      this.leave(state);
-    } else if (taken === 'taken') {
-      state.settledRecords = this.pass[RECORDS]! + 1;
-      state.settledBytes = this.pass[BYTES]! + frame.frameEnd - frame.frameStart;
-    }
+    if (!pager.isRunning) this.leave(state);
+    else if (taken === 'taken') this.noteCounted(state, frame);
     return taken;
   }
 
   /** Notes that a filter rejects the current record for a reason, such as another codec. `passed` still counts it. */
-  leaveOut(filter: number, reason: Reason, offset: number): void {
+  leaveOut(filter: number, outcome: Outcome, offset: number): void {
+    const reason = reasonOf(outcome);
     this.context.sparse?.noteLeftOut(filter, offset, reason);
-    this.table.leaveOut(this.ownState(filter).row, reason);
+    if (!this.leaveOutTogether(filter, outcome)) this.table.leaveOut(this.ownState(filter).row, reason);
     addTo(this.context.counters.leftOut, REASON_NAMES[reason], 1);
   }
 
@@ -230,6 +211,7 @@ export class ActiveFilters {
    */
   passed(frame: Frame, location: FrameLocation, records: number, bytes: number, unvalidated = 0): void {
     const { pass } = this;
+    if (this.leavingOut.length > 0) this.countLeavingOut(frame, location);
     pass[RECORDS]! += records;
     pass[BYTES]! += bytes;
     pass[UNVALIDATED]! += unvalidated;
@@ -372,6 +354,37 @@ export class ActiveFilters {
   /** The open pages for the next slice. This object must not be used afterwards. */
   savePages(): OpenPageState[] {
     return this.isRunning ? this.states.flatMap(({ pager, page }) => pager?.save() ?? page ?? []) : [];
+  }
+
+  /** Returns true if the filter may stay in the shared row for now. A broken record is left out by most filters alike. */
+  private leaveOutTogether(filter: number, outcome: Outcome): boolean {
+    const { table, leavingOut } = this;
+    if (table.rowOf(filter) !== table.sharedRow || (leavingOut.length > 0 && outcome !== this.leavingOutcome))
+      return false;
+    this.leavingOutcome = outcome;
+    leavingOut.push(filter);
+    return true;
+  }
+
+  /** Counts the current record for `leavingOut`. If they are most of the shared row, the other filters leave that row. */
+  private countLeavingOut(frame: Frame, location: FrameLocation): void {
+    const { table, leavingOutcome: outcome } = this;
+    const filters = this.leavingOut.splice(0);
+    const areMost = table.sharedRow !== undefined && 2 * filters.length > table.filterCountOf(table.sharedRow);
+    if (areMost) for (const other of table.findSharingExcept(filters)) this.ownState(other);
+    for (const state of areMost ? [this.states[table.rowOf(filters[0]!)]!] : filters.map((one) => this.ownState(one))) {
+      if (verdictOf(outcome) === FAULT) {
+        this.settle(state);
+        countDropped(this.context, table, state.row, reasonOf(outcome), frame, location);
+        this.noteCounted(state, frame);
+      } else table.leaveOut(state.row, reasonOf(outcome));
+    }
+  }
+
+  /** Notes that the row has counted the current record, which the totals don't include yet. */
+  private noteCounted(state: RowState, frame: Frame): void {
+    state.settledRecords = this.pass[RECORDS]! + 1;
+    state.settledBytes = this.pass[BYTES]! + frame.frameEnd - frame.frameStart;
   }
 
   /** Returns the state of the filter's own row. A filter of the shared row gets one first. */

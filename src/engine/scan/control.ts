@@ -28,6 +28,12 @@ const BYTES_BETWEEN_CHECKS = 256 * 1024;
  */
 export const SLICES_IN_A_ROW = 4;
 
+/**
+ * A slice takes about half of this to load and save one row of the progress table. A channel may have 100,000 rows, and
+ * a slice of the usual length would then have no time left for its records.
+ */
+const WORK_PER_ROW_MS = 0.002;
+
 /** The pass may continue. */
 export const CHECK_GO_ON = 0;
 /** The slice has used up its bounds, and must give the worker back. */
@@ -88,7 +94,9 @@ export class SliceControl {
   private unpackedBefore = unpackedSoFar();
   /** The value of `records` at the last record for which an evaluation decompressed something. */
   private unpackedAtRecords = -1;
-  private readonly timeMaxMs: number;
+  private timeMaxMs: number;
+  /** The slice doesn't end in the middle of a record before this much of its time has passed. */
+  private midRecordMs = 0;
   private readonly recordsBetweenChecks: number;
   private hasMoved = false;
   private isExtended = false;
@@ -111,6 +119,20 @@ export class SliceControl {
     this.timeMaxMs = bounds.timeMaxMs;
     this.recordsBetweenChecks = recordsBetweenChecks ?? RECORDS_BETWEEN_CHECKS;
     this.startedAtMs = clock.nowMs();
+  }
+
+  /** Call it before the pass. Makes the time bound long enough to be worth the set-up of so many rows. */
+  allowForRows(rows: number): void {
+    const workMs = rows * WORK_PER_ROW_MS;
+    if (workMs > this.timeMaxMs) this.timeMaxMs = this.clock.nowMs() - this.startedAtMs + workMs;
+  }
+
+  /** Ending in the middle of a record gives each remaining candidate a row, so a record with very many gets more time. */
+  allowForCandidates(candidates: number): void {
+    const workMs = candidates * WORK_PER_ROW_MS;
+    if (workMs <= this.bounds.timeMaxMs) return;
+    this.midRecordMs = this.clock.nowMs() - this.startedAtMs + workMs;
+    this.checkSoon();
   }
 
   /** Counts frames that the pass stepped over or examined. */
@@ -142,7 +164,7 @@ export class SliceControl {
     this.evaluationsLeft -= evaluations;
     if (this.evaluationsLeft > 0) return;
     this.evaluationsLeft = EVALUATIONS_BETWEEN_CHECKS;
-    if (this.clock.nowMs() - this.startedAtMs >= this.timeMaxMs) this.endSlice();
+    if (this.clock.nowMs() - this.startedAtMs >= Math.max(this.timeMaxMs, this.midRecordMs)) this.endSlice();
   }
 
   /**
@@ -213,7 +235,7 @@ export class SliceControl {
     const elapsedMs = nowMs - this.startedAtMs;
     const isInTime = elapsedMs < this.timeMaxMs;
     const isUsedUp = this.isFull || !isInTime || (this.isExtended && this.isCutShort());
-    const hasTime = isUsedUp && !this.isEnded && elapsedMs < SLICES_IN_A_ROW * this.timeMaxMs;
+    const hasTime = isUsedUp && !this.isEnded && elapsedMs < SLICES_IN_A_ROW * this.bounds.timeMaxMs;
     const mayGoOn = hasTime && ((!this.isFull && this.isInBatch()) || this.mayGoOn(isInTime));
     if (isUsedUp && !mayGoOn && this.hasMoved) return CHECK_SLICE_OVER;
     const shouldExtend = mayGoOn && this.isFull;

@@ -17,6 +17,7 @@
  *   *view of faults* does, a separate view that delivers a filter's faulty records instead of its matches.
  */
 import {
+  FAULT,
   FAULT_HEADER,
   isDataFault,
   MISSING_SCHEMA,
@@ -80,6 +81,11 @@ const NO_BYTES = new Uint8Array(0);
 const NO_FRAME = new Frame();
 
 const faultWriter = new FrameWriter();
+
+/** True if `Output.take` would drop a record with this outcome, whatever its bytes are. */
+export function alwaysDrops({ lowered, deliversFaults }: OutputRules, outcome: Outcome): boolean {
+  return verdictOf(outcome) === FAULT && deliversFaults !== true && policyFor(lowered, reasonOf(outcome)) === 'drop';
+}
 
 /**
  * Each filter of a pass has its own `Output`. The fields describe the record last given to `take`, and are valid until

@@ -2,7 +2,7 @@
  * The progress of all filters of a scan in one typed array. A row has a filter's start, its resume point, and its counts
  * for the response and for the open page (docs/contract/scan-protocol.md §1 "A page").
  *
- * Filters that start together and reject every record would have equal rows, so they share one. A filter gets a copy of
+ * Filters that start together and treat every record alike would have equal rows, so they share one. A filter gets a copy of
  * the shared row before anything happens to it alone, such as a match. So the table's size depends on the number of
  * such filters, and not on the length of the list.
  *
@@ -159,6 +159,17 @@ export class ProgressTable {
 
   filterCountOf(row: Row): number {
     return this.cells[row * COLUMNS + FILTER_COUNT]! | 0;
+  }
+
+  /** Returns the filters of the shared row apart from `filters`, which must all be in it. */
+  findSharingExcept(filters: readonly number[]): number[] {
+    if (filters.length === this.filterCountOf(this.sharedRow!)) return [];
+    const isExcepted = new Uint8Array(this.filterCount);
+    for (const filter of filters) isExcepted[filter] = 1;
+    return isExcepted
+      .keys()
+      .filter((filter) => isExcepted[filter] === 0 && !this.ownRows.has(filter))
+      .toArray();
   }
 
   /** Moves a filter from the shared row to a copy of it, and returns the copy. The last filter keeps the original. */
@@ -416,11 +427,11 @@ export class ProgressTable {
     return cells[at + PAGES]! + cells[at + PAGE_SKIPPED]! + this.pageTorn(row, true) + unevaluated === 0;
   }
 
-  /** Adds the filter's counts of records that were left out to `sum.leftOut`, which stays absent if there are none. */
+  /** Adds the records that each of the row's filters left out to `sum.leftOut`, which stays absent if there are none. */
   addLeftOutTo(sum: { leftOut?: LeftOut }, row: Row): void {
     for (let reason = 1; reason < REASON_NAMES.length; reason++) {
       const count = this.cells[row * COLUMNS + COUNTS + LEFT_OUT + reason]!;
-      if (count > 0) addTo((sum.leftOut ??= {}), REASON_NAMES[reason]!, count);
+      if (count > 0) addTo((sum.leftOut ??= {}), REASON_NAMES[reason]!, count * this.filterCountOf(row));
     }
   }
 

@@ -148,6 +148,7 @@ export class RecordLoop {
       if (only === ANY_FILTER && program.ruledOut > 0) context.counters.skippedByPrefilter += taking;
       else context.counters.skippedByIndex += taking - count;
       this.isQuiet = count === 0;
+      if (count > 1) control.allowForCandidates(count);
       for (let at = 0; at < count; at += 1) {
         const filter = only === ANY_FILTER ? candidates[at]! : only;
         if (control.isEnded) {
@@ -159,7 +160,7 @@ export class RecordLoop {
         if (reason === SCHEMA_PENDING) {
           this.awaitSchema(filter);
         } else if (verdictOf(outcome) === REJECTED) {
-          if (reason !== NO_REASON) activeFilters.leaveOut(filter, reason, frame.offset);
+          if (reason !== NO_REASON) activeFilters.leaveOut(filter, outcome, frame.offset);
         } else if (activeFilters.take(filter, outcome, bytes, frame, this.place) === 'pending') {
           this.awaitSchema(filter);
         }

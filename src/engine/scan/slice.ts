@@ -318,6 +318,7 @@ export class SliceRunner {
       state.cursor,
     );
     if (task.isBrokenOff === true) activeFilters.breakOff({ stop: 'flushed' });
+    control.allowForRows(table.count);
     pass.run();
     if (control.isOverworked && activeFilters.someHasExamined) activeFilters.stopAll(WORK_LIMIT_STOP);
     // Columns and explanations may ask for schemas that no verdict needs. Forget those requests, so that the scan

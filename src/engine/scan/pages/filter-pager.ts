@@ -14,7 +14,14 @@
 import { OVERHEAD_PER_RECORD } from '../../../core/limits/page-limits.js';
 import { identityMembers, identityOfStamp } from '../../../core/log-identity.js';
 import { kafkaIdentityAt } from '../../../core/same-log.js';
-import { NO_REASON, type Outcome, REASON_NAMES, SCHEMA_PENDING, TOO_LARGE } from '../../../core/record/verdict.js';
+import {
+  NO_REASON,
+  type Outcome,
+  type Reason,
+  REASON_NAMES,
+  SCHEMA_PENDING,
+  TOO_LARGE,
+} from '../../../core/record/verdict.js';
 import type { EvaluationLimits } from '../../filter/ir.js';
 import type { BatchOrigin } from '../../segment/batch.js';
 import type { FrameFormat } from '../../segment/formats.js';
@@ -154,13 +161,9 @@ export class FilterPager {
       };
       this.stopAt(frame, frameLocation, { stop: 'fault', fault });
     } else if (fate === 'drop') {
-      this.countFault(REASON_NAMES[reason]);
-      this.classify(DROPPED, frame, frameLocation);
-      this.table.leaveOut(this.row, reason);
+      countDropped(this.context, this.table, this.row, reason, frame, frameLocation);
       this.context.sparse?.noteLeftOut(this.change.filter, frame.offset, reason);
       if (reason === TOO_LARGE) (this.page!.tooLargeOffsets ??= []).push(frame.offset);
-      this.context.counters.dropped += 1;
-      addTo(this.context.counters.leftOut, REASON_NAMES[reason], 1);
     } else if (this.output.isCounted) {
       this.noteCounted(frame, frameLocation);
     } else {
@@ -274,7 +277,7 @@ export class FilterPager {
     return spec.largeRecords === true && payloadEnd - payloadStart <= limits.maxPayloadBytes;
   }
 
-  /** Counts a stopped, passed or dropped record for the metrics. */
+  /** Counts a stopped or passed record for the metrics. */
   private countFault(reason: string): void {
     addTo(this.context.counters.faults, reason, 1);
   }
@@ -300,15 +303,8 @@ export class FilterPager {
     this.leave(ending);
   }
 
-  /** Counts one record. */
   private classify(column: CountColumn, frame: Frame, frameLocation: FrameLocation): void {
-    const { table, row, context } = this;
-    const frameBytes = frame.frameEnd - frame.frameStart;
-    table.classify(row, column, 1, frameBytes, frame.offset);
-    table.setHint(row, frameLocation.segment, frameLocation.position);
-    const timestamp = frame.timestampHigh * 2 ** 32 + frame.timestampLow;
-    table.setStamp(row, frame.offset, frameLocation.position, frameLocation.fingerprint, timestamp);
-    context.counters.bytesExamined += frameBytes;
+    countRecord(this.context, this.table, this.row, column, frame, frameLocation);
   }
 
   /** Writes the page. `stoppedAt` is the offset of the record that stopped it, −1 where none did. */
@@ -369,6 +365,40 @@ export class FilterPager {
     if (context.frontier >= 0) change.frontier = context.frontier;
     if (context.heldBack !== undefined) change.held_back = context.heldBack;
   }
+}
+
+/** Counts a record that each of the row's filters drops. */
+export function countDropped(
+  context: SliceContext,
+  table: ProgressTable,
+  row: Row,
+  reason: Reason,
+  frame: Frame,
+  frameLocation: FrameLocation,
+): void {
+  const { counters } = context;
+  const filterCount = table.filterCountOf(row);
+  countRecord(context, table, row, DROPPED, frame, frameLocation);
+  table.leaveOut(row, reason);
+  counters.dropped += filterCount;
+  addTo(counters.faults, REASON_NAMES[reason], filterCount);
+  addTo(counters.leftOut, REASON_NAMES[reason], filterCount);
+}
+
+function countRecord(
+  { counters }: SliceContext,
+  table: ProgressTable,
+  row: Row,
+  column: CountColumn,
+  frame: Frame,
+  frameLocation: FrameLocation,
+): void {
+  const frameBytes = frame.frameEnd - frame.frameStart;
+  table.classify(row, column, 1, frameBytes, frame.offset);
+  table.setHint(row, frameLocation.segment, frameLocation.position);
+  const timestamp = frame.timestampHigh * 2 ** 32 + frame.timestampLow;
+  table.setStamp(row, frame.offset, frameLocation.position, frameLocation.fingerprint, timestamp);
+  counters.bytesExamined += frameBytes * table.filterCountOf(row);
 }
 
 /** Returns the token from which a filter resumes. If it hasn't classified a record yet, that is its original start. */
