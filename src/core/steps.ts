@@ -41,3 +41,9 @@ export function* mapInSteps<Item, Made>(
   }
   return made;
 }
+
+/** Like `Map.groupBy`, for a `keyOf` that takes well under a millisecond. */
+export function* groupInSteps<Item, Key>(items: readonly Item[], keyOf: (item: Item) => Key): Steps<Map<Key, Item[]>> {
+  const keys = yield* mapInSteps(items, keyOf);
+  return Map.groupBy(items, (_item, index) => keys[index]!);
+}

@@ -12,11 +12,13 @@ import { isHeaderCodec, needsSchema, type PlainCodec } from '../../../core/codec
 import { compressionOf } from '../../../core/record/compression.js';
 import { comparePaths, type Path, pathKey } from '../../../core/record/path.js';
 import { PAYLOAD_SCHEMA_HEADERS, type SchemaHeaders } from '../../../core/record/schema-headers.js';
+import { groupInSteps, mapInSteps, type Steps } from '../../../core/steps.js';
 import { Slots } from '../../../core/record/slots.js';
 import { NO_REASON, type Reason, TOO_DEEP, TOO_LARGE } from '../../../core/record/verdict.js';
 import {
   celRulesOf,
   forEachLeaf,
+  type Leaf,
   limitsFor,
   type LoweredFilter,
   mayBeCompressed,
@@ -67,30 +69,39 @@ export interface ReadingSetting<Schema extends FamilySchema> {
 }
 
 /** Returns one source per `payloadKey`. The filters of a codec share a walker over the union of their paths. */
-export function payloadSources<Schema extends FamilySchema>(
+export function* payloadSources<Schema extends FamilySchema>(
   filters: readonly LoweredFilter[],
   setting: ReadingSetting<Schema>,
-): ReadonlyMap<string, Payload> {
+): Steps<ReadonlyMap<string, Payload>> {
   const { record, deps, finder } = setting;
   const payloads = new Map<string, Payload>();
   const headers = slotsOfHeaders(PAYLOAD_SCHEMA_HEADERS, setting.keySlots);
   const hasAuto = filters.some(({ codec }) => codec === 'auto');
-  for (const readers of Map.groupBy(filters, walkersKey).values()) {
+  for (const readers of (yield* groupInSteps(filters, walkersKey)).values()) {
     const codec = plainCodecOf(readers[0]!);
     if (codec === 'headers_only') continue;
-    const paths = wantedPaths(readers);
+    const paths = yield* wantedPaths(readers);
     const slots = new Map(paths.map((path, slot) => [pathKey(path), slot]));
     const mayUseCodec = (filter: LoweredFilter): boolean =>
       plainCodecOf(filter) === codec || (filter.codec === 'auto' && isHeaderCodec(codec));
     const isAlone = readers.length === filters.filter(mayUseCodec).length;
-    const plain = needsSchema(codec) ? null : plainReadings(codec, readers, paths, isAlone, setting);
-    const readerGroups = Map.groupBy(readers, (reader) => {
+    // Filters with the same `payloadKey` have the same limits, so the first stands for all.
+    const alike = yield* groupInSteps(readers, payloadKey);
+    const firsts = Array.from(alike.values(), ([first]) => first!);
+    const plain = needsSchema(codec) ? null : plainReadings(codec, firsts, paths, isAlone, setting);
+    const readerGroups = Map.groupBy(firsts, (reader) => {
       const { maxPayloadBytes, maxDepth, isTyped, celRules, entryLists } = limitsFor(reader, deps.limits);
       return JSON.stringify([maxPayloadBytes, maxDepth, isTyped, celRules, entryLists, reader.readerSchema]);
     });
     for (const readerGroup of readerGroups.values()) {
       const limits = limitsFor(readerGroup[0]!, deps.limits);
-      const walks = new SchemaWalks(readerGroup, paths, limits, deps, finder);
+      const walks = new SchemaWalks(
+        readerGroup.flatMap((first) => alike.get(payloadKey(first))!),
+        paths,
+        limits,
+        deps,
+        finder,
+      );
       // Groups can see different values, but their walkers share the kernel's slots. So each group keeps a copy.
       const shared = readerGroups.size === 1 && !hasAuto ? walks.first?.slots : undefined;
       const values = plain?.values ?? new PayloadValues(record, deps.tape, shared ?? new Slots(paths.length));
@@ -200,14 +211,12 @@ function plainReadings<Schema extends FamilySchema>(
   return { values, readingOf };
 }
 
-function wantedPaths(filters: readonly LoweredFilter[]): Path[] {
-  const paths: Path[] = [];
-  for (const { root } of filters) {
-    forEachLeaf(root, (leaf) => {
-      if (leaf.node === 'constant') return;
-      for (const source of sourcesOf(leaf)) if ('path' in source) paths.push(source.path);
-    });
-  }
-  paths.sort(comparePaths);
-  return paths.filter((path, index) => index === 0 || comparePaths(paths[index - 1]!, path) !== 0);
+function* wantedPaths(filters: readonly LoweredFilter[]): Steps<Path[]> {
+  const paths = new Map<string, Path>();
+  const gather = (leaf: Leaf): void => {
+    if (leaf.node === 'constant') return;
+    for (const source of sourcesOf(leaf)) if ('path' in source) paths.set(pathKey(source.path), source.path);
+  };
+  yield* mapInSteps(filters, ({ root }) => forEachLeaf(root, gather));
+  return [...paths.values()].sort(comparePaths);
 }

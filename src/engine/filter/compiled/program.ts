@@ -70,7 +70,6 @@ import { compileNode } from './logic-tests.js';
 import { type LacksTenant, lacksTenantTest } from './other-tenants.js';
 import { payloadKey } from './payload-key.js';
 import { type Payload, payloadSources } from './payloads.js';
-import { coversOf } from './filter-covers.js';
 import { FilterIndex } from './filter-index.js';
 import { IndexBuilder } from './index-builder.js';
 import type { ProgramValueSources } from './value-reader.js';
@@ -202,10 +201,10 @@ export function* compileProgramInSteps<Schema extends FamilySchema>(
     selectable,
   }: ProgramOptions<Schema> = {},
 ): Steps<InspectableProgram> {
-  // `coversOf` caches its results, so the larger steps below find them ready.
-  yield* mapInSteps(filters.slice(0, selectable), coversOf);
   const keyPaths = keyPathsOf(filters);
+  yield;
   const keys = wantedKeys(filters, keyPaths.length > 0);
+  yield;
   const keySlots = new Map(keys.map((key, slot) => [key, slot]));
   const headers = deps.makeHeaders(keys);
   const record = new ProgramRecord(
@@ -217,8 +216,7 @@ export function* compileProgramInSteps<Schema extends FamilySchema>(
   record.stored = stored ?? record;
   const headerSource = new SlotSource(headers.slots, record.headerTexts, null, null);
   const setting = { record, deps, finder, keySlots };
-  const payloads = payloadSources([...filters, ...readers], setting);
-  yield;
+  const payloads = yield* payloadSources([...filters, ...readers], setting);
   const keyReadings: Record<string, KeyValues> = {};
   const keyOf = (filter: LoweredFilter): KeyValues =>
     (keyReadings[keyRulesOf(filter)] ??= keyValues(filter, keyPaths, setting));
@@ -234,7 +232,8 @@ export function* compileProgramInSteps<Schema extends FamilySchema>(
     const slot = source.from === 'payload' ? payload.slots.get(pathKey(source.path)) : NO_SLOT;
     return [payload.source, slot ?? NO_SLOT];
   };
-  const tapeTests = new TapeTests(filters, payloadOf, record, deps);
+  const tapeTests = new TapeTests(payloadOf, record, deps);
+  yield* mapInSteps(filters, (filter) => tapeTests.add(filter));
   const typedOf: ProgramParts['typedOf'] = (filter, source) =>
     source.from === 'header'
       ? tapeTests.headerReader(filter, ...findSlot(filter, source))

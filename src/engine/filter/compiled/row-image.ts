@@ -10,7 +10,7 @@
  */
 import type { RowJudge } from '../../codec/walker.js';
 import { pathKey } from '../../../core/record/path.js';
-import { ROW_FILTERS_MAX, ROW_IMAGE_BYTES_MAX, ROW_LITERALS_MAX } from './row-limits.js';
+import { ROW_FILTERS_MAX, ROW_IMAGE_BYTES_MAX, ROW_LITERALS_MAX, ROW_PROGRAM_FILTERS_MAX } from './row-limits.js';
 import {
   type EvaluationLimits,
   forEachLeaf,
@@ -73,6 +73,7 @@ export function buildRowImage(
   payloadOf: (filter: LoweredFilter) => Payload,
   limits: EvaluationLimits,
 ): RowImage | null {
+  if (filters.length > ROW_PROGRAM_FILTERS_MAX) return null;
   const readers = [...filters.entries()].filter(([, filter]) => {
     const { judgesHeaders, hasEarlyHazard } = coversOf(filter);
     const readsJson = (filter.codec === 'json' || filter.codec === 'auto') && readsPayload(filter.root);

@@ -94,7 +94,6 @@ export class TapeTests {
   private readonly payloadOf: (filter: LoweredFilter) => Payload;
 
   constructor(
-    filters: readonly LoweredFilter[],
     payloadOf: (filter: LoweredFilter) => Payload,
     record: ProgramRecord,
     { tape, writeHeadersTape }: Pick<ProgramDeps, 'tape' | 'writeHeadersTape'>,
@@ -104,17 +103,20 @@ export class TapeTests {
     this.headers = new TapedValue(record, tape, () =>
       writeHeadersTape(tape, record.bytes, record.headersStart, record.headersEnd),
     );
-    for (const filter of filters) {
-      forEachLeaf(filter.root, (leaf) => {
-        if (leaf.node === 'constant' || !needsTape(leaf)) return;
-        for (const source of sourcesOf(leaf)) {
-          if (!('path' in source)) continue;
-          const { values, slots } = payloadOf(filter);
-          const slot = slots.get(pathKey(source.path))!;
-          this.taped.set(tapedKey(filter, source.path), new TapedValue(record, tape, () => values.writeTape(slot)));
-        }
-      });
-    }
+  }
+
+  /** Notes the values that a filter needs. Call it for all filters before any leaf is compiled. */
+  add(filter: LoweredFilter): void {
+    forEachLeaf(filter.root, (leaf) => {
+      if (leaf.node === 'constant' || !needsTape(leaf)) return;
+      for (const source of sourcesOf(leaf)) {
+        if (!('path' in source)) continue;
+        const { values, slots, source: payload } = this.payloadOf(filter);
+        const slot = slots.get(pathKey(source.path))!;
+        const value = new TapedValue(payload.record, this.tape, () => values.writeTape(slot));
+        this.taped.set(tapedKey(filter, source.path), value);
+      }
+    });
   }
 
   /** Compiles a leaf of `filter` for which `needsTape` is true. */

@@ -4,6 +4,7 @@
  * `test/engine/scan/compile/memory-estimates.long.test.ts` compares the estimates with the heap.
  */
 import type { Problem } from '../../../core/error-codes.js';
+import { countIndexEntries } from '../../filter/compiled/index-builder.js';
 import { forEachLeaf, type Leaf, type Literal } from '../../filter/ir.js';
 import { forEachTerm } from '../../filter/term.js';
 import type { OutputRules } from '../output.js';
@@ -16,8 +17,11 @@ export interface FilterMemory {
 }
 
 const COMPILED = { filter: 2000, leaf: 250, term: 250, literal: 110, character: 4, rewriter: 9000 };
-const LINKED = { program: 32_000, filter: 1100, leaf: 350, term: 400, literal: 600, character: 2, table: 4500 };
+const LINKED = { program: 32_000, filter: 1100, leaf: 350, term: 400, literal: 200, character: 2, table: 4500 };
 const DECODED = { entry: 500, packedByte: 2 };
+
+/** A node of the index, with its key in a table. */
+const INDEX_ENTRY_BYTES = 400;
 
 /** A compiled schema takes about this many times the size of its source. */
 const SCHEMA_FACTOR = 20;
@@ -38,7 +42,8 @@ export function filterMemory({ text }: FilterSpec, { lowered, rewriter, table }:
   const rewriters = (rewriter === undefined ? 0 : 1) + (table === undefined ? 0 : 1);
   return {
     compiledBytes: bytesBy(COMPILED) + rewriters * COMPILED.rewriter,
-    linkedBytes: bytesBy(LINKED) + (table === undefined ? 0 : LINKED.table),
+    linkedBytes:
+      bytesBy(LINKED) + countIndexEntries(lowered) * INDEX_ENTRY_BYTES + (table === undefined ? 0 : LINKED.table),
   };
 }
 

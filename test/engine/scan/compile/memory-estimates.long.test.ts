@@ -32,6 +32,15 @@ const KINDS: [string, number, (n: number) => FilterSpec][] = [
   ['a long list', 80, (n) => cel(`s in [${times(200, (i) => `"k${n * 200 + i}"`).join()}]`)],
   ['a long text', 500, (n) => cel(`s == "${n}${'-'.repeat(1000)}"`)],
   ['an expression', 500, (n) => cel(`a + score * 2 > ${n} && l.exists(x, x + 1 > a)`)],
+  ['a prefix', 2000, (n) => cel(`s.startsWith("/v1/east/${n}/")`)],
+  ['a tag', 1000, (n) => cel(`"x${n}" in l`)],
+  ['an IPv6 range', 1000, (n) => cel(`cidr("2001:db8:${n}::/64").containsIP(s)`)],
+  ['alternatives in a loop', 500, (n) => cel(`l.exists(x, ${times(8, (i) => `x.k${i} == "v${n}"`).join(' || ')})`)],
+  [
+    'a list below a list of headers',
+    300,
+    (n) => cel(`headers.a in [${times(8, (i) => i).join()}] && s in [${times(8, (i) => `"${n} ${i}"`).join()}]`),
+  ],
   ['a hidden field', 500, (n) => cel(`a == ${n}`, { hide: ['s'] })],
   ['a table', 500, (n) => cel(`after.a == ${n}`, { asTable: 'debezium' })],
 ];
