@@ -56,7 +56,11 @@ export const INDEX_MUTANTS: readonly Mutant[] = [
   tables('a range includes its upper bound', 'sought <= this.highs[root]!', 'sought < this.highs[root]!'),
   tables('a range includes its lower bound', 'sought < this.lows[root]!', 'sought <= this.lows[root]!'),
   tables('a range is found beside shorter ones', 'Math.max(below, this.highs[root]!)', 'this.highs[root]!'),
-  tables('a decimal is looked up by its value', 'if (meant !== value) this.findReading(meant, sink);', ''),
+  tables(
+    'a value with a logical type is looked up by both readings',
+    'if (meant !== value) this.findReading(meant, sink);',
+    '',
+  ),
   tables('a number without an order decides nothing', '? IS_ABSENT : NO', '? NO : NO'),
   tables(
     'a prefix is found beside a longer one',

@@ -22,6 +22,9 @@ const cel = (name: string, filterOf: IndexCase['filterOf'], record: RecordBytes,
   result,
 });
 
+const laser = (expr: object): string => JSON.stringify({ v: 1, evaluator_version: 1, codec: 'json', expr });
+
+const FLOAT_RECORD = { ...json({}), headerBlock: encodeHeaders([{ key: 'n', value: { kind: 'f32', value: 19.99 } }]) };
 const LARGE_PATTERN = '[01]{500}';
 /** It is longer than LARGE_PATTERN may read. */
 const LONG_TEXT = 's'.repeat(200_000);
@@ -79,15 +82,42 @@ export const INDEX_CASES: readonly IndexCase[] = [
   cel(
     'a 32-bit float between bounds that cross',
     () => 'headers.n >= 19.99 && headers.n <= 19.989999771118164',
-    { ...json({}), headerBlock: encodeHeaders([{ key: 'n', value: { kind: 'f32', value: 19.99 } }]) },
+    FLOAT_RECORD,
     'selected',
   ),
+  cel(
+    'a 32-bit float that is in a range only by its shortest decimal',
+    () => 'headers.n >= 19.99',
+    FLOAT_RECORD,
+    'selected',
+  ),
+  cel(
+    'a match by the second of two prefixes',
+    (n) => `s.startsWith("a${n}.") || s.startsWith("b${n}.")`,
+    json({ s: 'b3.' }),
+    'selected',
+  ),
+  cel('an empty list, of which all elements match', (n) => `l.all(x, x == "v${n}")`, json({ l: [] }), 'selected'),
+  cel('a match among the keys of a map', (n) => `"k${n}" in m`, json({ m: { k3: 'v' } }), 'selected'),
+  cel(
+    'an address in one range with many spellings',
+    (n) => `cidr("10.0.0.${n}/8").containsIP(ip)`,
+    json({ ip: '10.1.2.3' }),
+    'selected',
+  ),
+  {
+    name: 'a list where `contains` could also find a part of a text',
+    dialect: 'laser',
+    filterOf: (n) => laser({ pred: { field: 'a', op: 'contains', value: { kind: 'string', value: `x${n}` } } }),
+    record: json({ a: ['x3'] }),
+    result: 'selected',
+  },
   {
     name: 'a mismatch beside an integer that has no order with doubles',
     dialect: 'laser',
     filterOf: (n) => {
       const below = (field: string) => ({ pred: { field, op: 'lt', value: { kind: 'double', value: n + 0.5 } } });
-      return JSON.stringify({ v: 1, evaluator_version: 1, codec: 'json', expr: { all: [below('a'), below('b')] } });
+      return laser({ all: [below('a'), below('b')] });
     },
     record: bareRecords([Buffer.from('{"a":9007199254740993,"b":"text"}')])[0]!,
     result: 'type_mismatch',

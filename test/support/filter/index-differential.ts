@@ -6,6 +6,7 @@ import { Refusal } from '../../../src/core/error-codes.js';
 import { MARK_KEY_LAST, MARK_ODD_HEADERS } from '../../../src/core/record/record-marks.js';
 import {
   NO_REASON,
+  type Outcome,
   outcome,
   REASON_NAMES,
   reasonOf,
@@ -53,6 +54,7 @@ import { compiledSchemas, decodersOf, NO_SOURCES, type Sources } from './schemas
 
 /** More than the index needs to share a lookup of any kind. */
 const FAMILY_SIZE = 24;
+const FAMILY_TRIES_MAX = 8;
 const RECORDS_PER_ROUND = 16;
 const LIMITS = { maxPayloadBytes: 2 ** 20 };
 const SAYS_NO = outcome(REJECTED, NO_REASON);
@@ -88,8 +90,8 @@ export function compareIndexCase({ name, dialect, filterOf, record }: IndexCase)
   return spread;
 }
 
-function membersOf(family: Family, lower: (text: string) => LoweredFilter): Round['filters'] {
-  return Array.from({ length: FAMILY_SIZE }, family).flatMap((text) => {
+function membersOf(family: Family, lower: (text: string) => LoweredFilter, length = FAMILY_SIZE): Round['filters'] {
+  return Array.from({ length }, family).flatMap((text) => {
     try {
       return { text, filter: lower(text) };
     } catch (thrown) {
@@ -163,11 +165,30 @@ function typedRound(random: Seeded): Round {
   const mismatchPolicy = random.pick(['reject', 'reject', 'pass'] as const);
   const lower = (text: string) => loweredIn('cel', text, { codec, mismatchPolicy, ...(source && { schemaRefs: [0] }) });
   const headerBlock = encodeHeaders(source ? [{ key: 'agdx.sid', value: { kind: 'u32', value: 0 } }] : []);
-  return {
-    filters: membersOf(randomCelFamily(random, { ...TYPED_WORDS, fields }), lower),
-    records: Array.from({ length: RECORDS_PER_ROUND }, () => ({ payload: randomPayload(random), headerBlock })),
-    sources: new Map(source && [[0, source]]),
-  };
+  const records = Array.from({ length: RECORDS_PER_ROUND }, () => ({ payload: randomPayload(random), headerBlock }));
+  const sources = new Map(source && [[0, source]]);
+  // Most random conditions don't fit the types of their fields, so look for a family that matches something.
+  for (let triesLeft = FAMILY_TRIES_MAX; ; triesLeft--) {
+    const family = randomCelFamily(random, { ...TYPED_WORDS, fields });
+    const sample = { filters: membersOf(family, lower, 2), records, sources };
+    if (
+      triesLeft === 0 ||
+      countedOutcomes(sample)
+        .flat()
+        .some((one) => verdictOf(one) === SELECTED)
+    )
+      return { ...sample, filters: membersOf(family, lower) };
+  }
+}
+
+/** Returns the oracle's outcomes by record and filter, with the reasons that a scan counts. */
+function countedOutcomes({ filters, records, sources }: Round): Outcome[][] {
+  const oracles = filters.map(({ filter }) => new Evaluator(filter, decodersOf(filter, sources), cachedRegexEngine));
+  return records.map(({ payload, headerBlock, marks }) => {
+    const bytes = Buffer.concat([payload, headerBlock]);
+    const record = explainedRecord(Infinity, bytes, 0, payload.length, payload.length, bytes.length, marks);
+    return oracles.map((oracle) => oracle.counted(oracle.evaluate(record, LIMITS), record, LIMITS));
+  });
 }
 
 function compareRound(
@@ -177,12 +198,7 @@ function compareRound(
   name: string,
 ): void {
   const filters = written.map(({ filter }) => filter);
-  const oracles = filters.map((filter) => new Evaluator(filter, decodersOf(filter, sources), cachedRegexEngine));
-  const wanted = records.map(({ payload, headerBlock, marks }) => {
-    const bytes = Buffer.concat([payload, headerBlock]);
-    const record = explainedRecord(Infinity, bytes, 0, payload.length, payload.length, bytes.length, marks);
-    return oracles.map((oracle) => oracle.counted(oracle.evaluate(record, LIMITS), record, LIMITS));
-  });
+  const wanted = countedOutcomes({ filters: written, records, sources });
   const isActive = filters.map((_, at) => at % 10 !== 9);
   const gaps = gapsFor(random, records);
   const runs = [

@@ -110,7 +110,8 @@ export function randomCelFamily(random: Seeded, { fields, texts, numbers }: Fami
       () => `${text()} in ${name}`,
       () => `${number()} in ${name}`,
       () => `cidr("${random.pick(NETWORKS)}").containsIP(${name})`,
-      () => `${name} != ${text()}`,
+      () => `${ofText} != ${text()}`,
+      () => `${ofText} ${low} ${text()}`,
       () => `has(${name}.a)`,
       () => name,
     ]);

@@ -28,7 +28,7 @@ import { operandsOf, type Term } from '../term.js';
  * The rough cost of a filter.
  *
  * - `headers`: never reads the payload.
- * - `indexed`: reads the payload, but a top-level equality rules out most records through an index that filters share.
+ * - `indexed`: reads the payload, but a required value, prefix or range rules out most records through an index that filters share.
  * - `decode`: runs its own tests on every payload.
  * - `heavy`: reads the payload, and also runs a regex or a `search`, lowercases text or tests array elements one by
  *   one. The cost grows with the length of the text or array.

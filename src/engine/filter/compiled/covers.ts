@@ -66,7 +66,7 @@ export interface Check {
   readonly leaf: Leaf;
   /** For an expression: what `leaf` computes, and the kind of key that it is tested with, if any. */
   readonly probe?: Probe;
-  readonly kind?: KeyKind;
+  readonly kind?: KeyKind | undefined;
   /** False if it finds only mismatches. */
   readonly findsFaults: boolean;
 }

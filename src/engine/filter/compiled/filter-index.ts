@@ -97,8 +97,11 @@ export class FilterIndex {
     this.groupsOf = builder.groupsOf;
     this.maySkipRejected = this.root.filters.length === 0;
     const { headers: onHeaders, sure, guarded, gates } = this.root;
+    // With alternatives, `skipRejected` would evaluate and count a filter once for each.
     this.testsHeadersOnly =
-      sure.length + guarded.length + gates.length === 0 && onHeaders.every((lookup) => lookup instanceof SlotLookup);
+      !builder.hasAlternatives &&
+      sure.length + guarded.length + gates.length === 0 &&
+      onHeaders.every((lookup) => lookup instanceof SlotLookup);
   }
 
   /** Activates or deactivates a filter. All filters start inactive. */

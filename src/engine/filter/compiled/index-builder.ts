@@ -61,6 +61,8 @@ interface Tally {
 export class IndexBuilder {
   readonly root = new IndexNode();
   readonly groupsOf: (readonly Group[])[];
+  /** True if some filter is in several lookups of one node, as for `a == 1 || b == 1`. */
+  hasAlternatives = false;
   private readonly filters: readonly LoweredFilter[];
   private readonly parts: IndexParts;
   private readonly lookups: Lookup[] = [];
@@ -172,6 +174,7 @@ export class IndexBuilder {
   private place({ index, covers, copies }: Entry, cover: FilterCover, division: Division): void {
     const { judgesHeaders, headerLeaves, hasEarlyHazard } = coversOf(this.filters[index]!);
     const level = division.level + 1;
+    this.hasAlternatives ||= cover.keys.length > 1;
     const isSure = !hasEarlyHazard && (division.isUnderHeader ? headerLeaves === 1 : !judgesHeaders);
     const parent = this.joinGate(index, division.node, cover.before, false);
     const left = level < LEVELS_MAX ? covers.filter((other) => other !== cover) : NONE;

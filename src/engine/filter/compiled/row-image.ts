@@ -6,7 +6,7 @@
  * - Those that read a header, because the header may make parsing the payload unnecessary.
  * - Those that may fault before the payload is read, as on the key, because the kernel could then reject no row.
  * - Those that compare one path with many different values, like a thousand filters `tenant eq "…"`.
- * - Those with other keys, if there are too many filters for the kernel, or many and the kernel can't test the keys.
+ * - Many that share a lookup of other keys, if the kernel can't test those keys, or can't take so many filters.
  */
 import type { RowJudge } from '../../codec/walker.js';
 import { pathKey } from '../../../core/record/path.js';
@@ -40,7 +40,7 @@ const NODE_NOT = 3;
 const NODE_UNDECIDED = 4;
 const NODE_MAY_FAULT = 5;
 
-/** Among fewer filters, those with keys that the kernel can't test stay in the rows, for their other conditions. */
+/** A filter leaves the rows for a lookup only if this many share it. Otherwise the rows may reject more. */
 const INDEXED_FILTERS_MIN = 16;
 
 /** The filters in a group. Each has one bit of a 32-bit result. */
@@ -87,11 +87,8 @@ export function buildRowImage(
   const isHighCardinality = findHighCardinality(
     covers.map((own) => own.flatMap(({ isPlain, keys }) => (isPlain ? keys : []))),
   );
-  const hasOtherKeys = ({ isPlain, keys }: FilterCover): boolean =>
-    readers.length > ROW_FILTERS_MAX
-      ? !isPlain
-      : readers.length >= INDEXED_FILTERS_MIN && keys.some(({ subject }) => subject.via !== 'slot');
-  const inRows = readers.filter((_, at) => !isHighCardinality[at] && !covers[at]!.some(hasOtherKeys));
+  const hasOtherKeys = findOtherKeys(covers);
+  const inRows = readers.filter((_, at) => !isHighCardinality[at] && !hasOtherKeys[at]);
   const writer = new ImageWriter();
   for (const [index, filter] of inRows.slice(0, ROW_FILTERS_MAX)) {
     writer.add(index, filter, payloadOf(filter));
@@ -116,6 +113,22 @@ function findHighCardinality(equalities: readonly (readonly Keys[])[]): boolean[
   };
   const gathered = equalities.map((own) => own.map(gather));
   return gathered.map((own) => own.some(({ size }) => size > ROW_LITERALS_MAX));
+}
+
+/**
+ * For each filter's covers: whether the index has a better one than a plain equality. Any will do if the rows can't take
+ * all filters. Otherwise it must be one that the kernel can't test.
+ */
+function findOtherKeys(covers: readonly (readonly FilterCover[])[]): boolean[] {
+  const isOutsideKernel = ({ keys }: FilterCover): boolean =>
+    keys.some(({ subject }) => subject.via === 'term') || keys.every(({ subject }) => subject.via === 'tape');
+  const better = covers.map((own) =>
+    own.filter((cover) => (covers.length > ROW_FILTERS_MAX ? !cover.isPlain : isOutsideKernel(cover))),
+  );
+  const names = better.flatMap((own) => [...new Set(own.flatMap(({ keys }) => keys.map(({ name }) => name)))]);
+  const users = Map.groupBy(names, (name) => name);
+  const isShared = ({ name }: Keys): boolean => users.get(name)!.length >= INDEXED_FILTERS_MIN;
+  return better.map((own) => own.some(({ keys }) => keys.every(isShared)));
 }
 
 /** False if no valid payload can make the predicate fault, however large its values are. */

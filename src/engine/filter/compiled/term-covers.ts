@@ -56,25 +56,33 @@ export function describeExpression(leaf: ExpressionLeaf, scope: string, isRequir
       const where = describe(term.where, [...loops, term]);
       return term.quantifier === 'all' ? { ...where, covers: NONE } : where;
     }
+    const checkOf = (subject: Term, kind?: Keys['kind'], isContainer = false): Check & { probe: Probe } => {
+      const whole = loops.reduceRight<Term>((where, loop) => ({ ...loop, quantifier: 'exists', where }), subject);
+      const text = internName([scope, inputs, nameOf(whole), loops.length, isContainer, workMax].join(' '));
+      const probe: Probe = { via: 'term', leaf: { ...leaf, term: whole, workMax, text }, term: subject, isContainer };
+      return { name: internName(`${kind} ${text}`), leaf: probe.leaf, probe, kind, findsFaults };
+    };
     const comparison = findComparison(term);
-    const { subject = term, isContainer = false } = comparison ?? {};
-    const whole = loops.reduceRight<Term>((where, loop) => ({ ...loop, quantifier: 'exists', where }), subject);
-    const text = internName([scope, inputs, nameOf(whole), loops.length, isContainer, workMax].join(' '));
-    const probe: Probe = { via: 'term', leaf: { ...leaf, term: whole, workMax, text }, term: subject, isContainer };
-    const name = internName(`${comparison?.kind} ${text}`);
-    const check: Check = { name, leaf: probe.leaf, probe, findsFaults };
-    if (comparison === undefined) return { covers: NONE, checks: [check] };
-    const { kind, values } = comparison;
+    if (comparison === undefined) {
+      if (term.term !== 'relation' || (term.left.term !== 'constant' && term.right.term !== 'constant'))
+        return { covers: NONE, checks: [checkOf(term)] };
+      // Only the other side can fault. Like an equality, `!=` takes values of any type, while an order may not.
+      const ofSubject = checkOf(term.left.term === 'constant' ? term.right : term.left, 'string');
+      const isOrder = term.op !== 'eq' && term.op !== 'ne';
+      return { covers: NONE, checks: isOrder ? [ofSubject, { ...checkOf(term), findsFaults: false }] : [ofSubject] };
+    }
+    const { subject, kind, values, isContainer = false } = comparison;
+    const check = checkOf(subject, kind, isContainer);
     const keys: Keys = {
-      name,
-      subject: probe,
+      name: check.name,
+      subject: check.probe,
       kind,
       values,
       readsPayload: isOnPayload,
       loops: loops.length + Number(isContainer),
       countsMismatch: isRequired ? 'never' : 'always',
     };
-    return { covers: [{ keys: [keys], before: NONE }], checks: [{ ...check, kind }] };
+    return { covers: [{ keys: [keys], before: NONE }], checks: [check] };
   };
   return describe(leaf.term, []);
 }

@@ -62,6 +62,8 @@ const KINDS: Record<string, Record<string, (n: number) => string | object>> = {
     'exists with a range': (n) => `items.exists(i, ${range('i.price', n)})`,
     'exists with a list': (n) => `items.exists(i, "x${n}" in i.tags)`,
     'an equality after a loop': (n) => `items.exists(i, i.price > ${n}) && tenant == "t${n}"`,
+    'an equality after `!=` on a computed text': (n) => `user.name.lowerAscii() != "x${n}" && tenant == "t${n}"`,
+    'an equality after an order of computed texts': (n) => `path.lowerAscii() > "/${n}" && tenant == "t${n}"`,
     'an IPv4 range': (n) => `cidr("10.${n >> 4}.${(n & 15) << 4}.0/20").containsIP(ip)`,
     'an IPv6 range': (n) => `cidr("2001:db8:${n}::/48").containsIP(ip6)`,
     lowerAscii: (n) => `user.name.lowerAscii() == "user${n}"`,
