@@ -1,5 +1,5 @@
 /**
- * The exports of `winnow/client` (docs/contract/clients.md). The client needs only `fetch`, not Node.
+ * The exports of `winnow/client` (docs/contract/clients.md). The client needs only `fetch` and `WebSocket`, not Node.
  *
  * `cel`, `laser`, `net` and `iii` build filters in those languages.
  */
@@ -67,6 +67,7 @@ export type { LocalGuard, PageJudge } from './local-guard.js';
 export type { PagePolicy, ScanPage } from './page.js';
 export { type ListedRecord, ScanBrokenError, type ScanEnd, ScanIncompleteError, type ScanOptions } from './scan.js';
 export type { FilterMatches, LeftOutRecord, SparseScanOptions, SparseScanResult } from './sparse-scan.js';
+export { type BatchResult, Channel, type ChannelFilter, type ChannelRecord, type ChannelSource } from './channel.js';
 export {
   Search,
   SearchIncompleteError,

@@ -44,6 +44,8 @@ export interface WinnowOptions {
   readonly overlappingReads?: OverlappingReads;
   /** Instead of the global `fetch`, e.g. to go through a proxy or to show a client certificate. */
   readonly fetch?: typeof fetch;
+  /** Opens a channel's connection instead of the global `WebSocket`, for the same purposes as `fetch`. */
+  readonly webSocket?: (url: string, headers: Record<string, string>) => WebSocket;
   /** Replaces the system clock and timers, e.g. in tests. */
   readonly timer?: Timer;
 }
@@ -79,6 +81,9 @@ const WARNING_PAUSE_MS = 60_000;
 const SILENCE_MS_MAX = 30_000;
 /** A timer that fires this late shows that the client's process was suspended, as by Ctrl-Z. */
 const PAUSED_MS_MIN = 1_000;
+
+/** The status of a request for a channel that is right in everything, but isn't a WebSocket's. */
+const UPGRADE_REQUIRED = 426;
 
 const OUTCOME_UNKNOWN = 'The change may have been made, or may still be. Look before you repeat it.';
 
@@ -273,6 +278,32 @@ export class Connection {
   }
 
   /**
+   * Makes one attempt to open a WebSocket. The WebSocket API hides why an attempt failed, so a plain request to the same
+   * path then finds the reason, and this throws what {@link open} throws.
+   */
+  async openWebSocket(path: string, signal: AbortSignal): Promise<WebSocket> {
+    const { token: given, webSocket = openGlobalWebSocket } = this.options;
+    const token = typeof given === 'function' ? await tokenFrom(given, this.timer, this.silenceMs, signal) : given;
+    signal.throwIfAborted();
+    const credentials = token === undefined ? {} : { authorization: authorizationOf(token) };
+    const socket = webSocket(`${this.base.replace(/^http/, 'ws')}${path}`, { ...credentials, ...this.headers });
+    const over = new AbortController();
+    await new Promise<unknown>((resolve) => {
+      for (const event of ['open', 'error', 'close']) socket.addEventListener(event, resolve);
+      void this.sleepUntilTimeout(this.silenceMs, AbortSignal.any([signal, over.signal])).then(resolve);
+    });
+    over.abort(OVER);
+    if (socket.readyState === socket.OPEN) return socket;
+    socket.close();
+    await this.ask({ path, signal }).catch((error: unknown) => {
+      if (!(error instanceof ServiceError && error.problem.status === UPGRADE_REQUIRED)) throw error;
+    });
+    throw new ConnectionError(
+      `The service at ${this.origin} answers, but no WebSocket could be opened. It may have too many channels, or a proxy in between may not forward the header Upgrade.`,
+    );
+  }
+
+  /**
    * Resolves when the request has timed out, or `over` aborts. The command line waits beyond the default timeout only
    * while the service still answers `/livez`.
    */
@@ -295,6 +326,11 @@ export class Connection {
     await timer.sleep(ms, over);
     if (timer.nowMs() - dueAtMs >= PAUSED_MS_MIN) await timer.sleep(ms, over);
   }
+}
+
+/** Node's `WebSocket` takes headers. A browser's doesn't, and throws if it gets any. */
+function openGlobalWebSocket(url: string, headers: Record<string, string>): WebSocket {
+  return new WebSocket(url, (Object.keys(headers).length === 0 ? [] : { headers }) as never);
 }
 
 /** True if the request changes state. Some POSTs, such as scans, only read. Those listed here change without an id. */

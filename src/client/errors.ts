@@ -152,11 +152,11 @@ export class NotOfThisReaderError extends WinnowError {
   }
 }
 
-/** The reader or consumer has been closed. */
+/** The reader, consumer or channel has been closed. */
 export class ClosedError extends WinnowError {
   override readonly name = 'ClosedError';
 
-  constructor() {
-    super('invalid_request', 'This reader or consumer is closed. Create a new one to continue reading.');
+  constructor(message: string = 'This reader or consumer is closed. Create a new one to continue reading.') {
+    super('invalid_request', message);
   }
 }

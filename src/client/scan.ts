@@ -123,15 +123,17 @@ export async function* scanPages(
 
 /** Sends the request, and waits for the headers of its streamed reply. */
 export function openScan(connection: Connection, request: ScanOptions, signal?: AbortSignal): Promise<Exchange> {
-  const filters = request.filters?.map((entry) => {
-    const { filter, ...others } = entry;
-    if (filter === undefined || entry.filter_text !== undefined) return entry;
-    const text = documentText(filter, entry.dialect);
-    // The service's errors can point into a document that is sent as an object. But only text keeps a bigint a number.
-    return typeof filter === 'object' && text === wireText(filter) ? entry : { ...others, filter_text: text };
-  });
-  const body = { ...request, filters, pages: request.pages ?? 0 };
+  const body = { ...request, filters: request.filters?.map(toWireEntry), pages: request.pages ?? 0 };
   return connection.open({ method: 'POST', path: '/v1/scan', body, signal }, 'application/x-ndjson');
+}
+
+/** Returns a filter entry as the service takes it, with text in `filter_text`. */
+export function toWireEntry(entry: ScanOptions['filters'][number]): object {
+  const { filter, ...others } = entry;
+  if (filter === undefined || entry.filter_text !== undefined) return entry;
+  const text = documentText(filter, entry.dialect);
+  // The service's errors can point into a document that is sent as an object. But only text keeps a bigint a number.
+  return typeof filter === 'object' && text === wireText(filter) ? entry : { ...others, filter_text: text };
 }
 
 export function expectedPageOf(request: ScanOptions): ExpectedPage {

@@ -12,6 +12,7 @@ import type { GroupList, GroupStatus } from '../api/group-status.js';
 import type { KafkaLoad } from '../api/kafka-load.js';
 import type { SignInReply } from '../api/sign-in.js';
 import type { ViewList, ViewStatus } from '../api/views.js';
+import { Channel, type ChannelSource } from './channel.js';
 import { Connection, type WinnowOptions } from './connection.js';
 import { queryText, SavedFilters } from './filters.js';
 import type { TopicAddress } from './group-address.js';
@@ -37,6 +38,7 @@ const OPTIONS: OptionNames<WinnowOptions> = {
   silenceMs: true,
   overlappingReads: true,
   fetch: true,
+  webSocket: true,
   timer: true,
 };
 const TOPIC_OPTIONS: OptionNames<TopicOptions> = { generation: true, store: true, broker: true, isolation: true };
@@ -79,7 +81,15 @@ export class Winnow {
   }
 
   /**
-   * Runs many filters over your own records, such as those of all subscribers of a broker. The reply grows with the
+   * Opens a channel, which keeps the filters of a broker's subscribers and judges batches of messages by them. It
+   * reconnects by itself until you close it.
+   */
+  channel(source: ChannelSource): Channel {
+    return new Channel(this.connection, source);
+  }
+
+  /**
+   * Runs many filters over your own records in one request. The reply grows with the
    * matches and not with the filters, and a refused filter doesn't stop the others. Temporary failures are retried.
    */
   scanSparse(request: SparseScanOptions, signal?: AbortSignal): Promise<SparseScanResult> {

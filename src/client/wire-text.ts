@@ -26,7 +26,10 @@ interface GivenRecord {
  * Refuses a string as the key of a request's record, or as a raw header of a listed record. The service would read the
  * string as base64, and an id such as `70410003` is valid base64 for other bytes.
  */
-export function checkRecordBytes(body: { record?: GivenRecord; segments?: { records?: GivenRecord[] }[] }): void {
+export function checkRecordBytes(body: {
+  record?: GivenRecord;
+  segments?: { records?: readonly GivenRecord[] }[];
+}): void {
   const listed = Array.isArray(body.segments) ? body.segments.flatMap(({ records }) => records ?? []) : [];
   if ([body.record, ...listed].some((record) => typeof record?.key === 'string'))
     refuse('invalid_request', "A record's `key` must be a Uint8Array, not a string. Put text in `key_text`.");
@@ -35,7 +38,9 @@ export function checkRecordBytes(body: { record?: GivenRecord; segments?: { reco
       refuse('invalid_request', 'A header of the kind "raw" must be a Uint8Array. Give text the kind "string".');
 }
 
-export function base64Of(bytes: Uint8Array): string {
+export function base64Of(bytes: Uint8Array & { toBase64?(): string }): string {
+  // Older browsers lack this much faster method.
+  if (bytes.toBase64 !== undefined) return bytes.toBase64();
   let characters = '';
   for (let start = 0; start < bytes.length; start += CHARACTERS_AT_ONCE) {
     characters += String.fromCharCode(...bytes.subarray(start, start + CHARACTERS_AT_ONCE));
