@@ -47,6 +47,15 @@ updates:
     schedule: { interval: monthly }
     cooldown: { default-days: 7 }
 
+  # The plug-in for NATS.
+  - package-ecosystem: gomod
+    directory: /examples/nats
+    schedule: { interval: monthly }
+    cooldown: { default-days: 7 }
+    groups:
+      nats:
+        patterns: ['*']
+
   - package-ecosystem: docker-compose
     directory: /config/deploy
     schedule: { interval: monthly }

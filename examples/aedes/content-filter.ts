@@ -1,22 +1,26 @@
 /**
- * A plug-in for the MQTT broker Aedes 1.2: a subscriber gets only the messages that its filter selects
+ * A plug-in for the MQTT broker Aedes: a subscriber gets only the messages that its filter selects
  * (docs/guides/call-from-a-broker.md). Aedes decodes no payload. Its hooks give one message at a time, so the plug-in
- * queues the messages, and hands Winnow all that have arrived since the last scan.
+ * collects the messages of one turn of the event loop, and sends them as a batch.
  *
  * Invariants:
- * - One batch is scanned at a time, so each subscriber gets its messages in order.
+ * - Batches are answered in order, so each subscriber gets its messages in order.
  * - A message is never dropped in silence. It is rejected by the filter or reported, or its subscriber is disconnected.
  */
 import type { Aedes, Client } from 'aedes';
-import type { Warning, Winnow, WinnowError } from 'winnow/client';
-import { type Subscriber, Subscribers } from './subscribers.js';
+import type { Channel } from './channel.js';
 
+/** In base64, a batch of this size fits into a JSON message of 8 MiB. */
+const BATCH_BYTES_MAX = 4 * 2 ** 20;
 const BATCH_MESSAGES_MAX = 1000;
-/** In base64, a batch of this size fits into a JSON body of 8 MiB, beside the filters. */
-export const BATCH_BYTES_MAX = 4 * 2 ** 20;
+/** Messages times filters. Even if all match, the reply then stays below Winnow's limit. */
+const BATCH_MATCHES_MAX = 2_000_000;
 
-/** MQTT's reasons for refusing a connection. */
-const [SERVER_UNAVAILABLE, NOT_AUTHORIZED] = [3, 5] as const;
+/** The header says that the payload is stored elsewhere, so no filter that reads payloads takes it for an empty one. */
+const NO_PAYLOAD = { payload: '', headers: [{ key: 'agdx.ct', value: { kind: 'uint', value: 8 } }] };
+
+/** MQTT's reason for refusing a connection. */
+const NOT_AUTHORIZED = 5;
 
 export interface Message {
   readonly topic: string;
@@ -24,18 +28,23 @@ export interface Message {
 }
 
 export interface ContentFilterOptions {
-  readonly winnow: Winnow;
+  readonly channel: Channel;
   /** Returns the filter in CEL for a client that has logged in, or undefined if it gets every message. */
   readonly filterOf: (client: Client, username: string | undefined) => string | undefined;
   /** Gets a message that some filters couldn't judge, such as a `too_large` one. Their subscribers don't get it. */
   readonly onLeftOut: (message: Message, reason: string, filterCount: number) => void;
-  /** Gets a likely mistake in a client's filter, such as a field that none of the first messages has. */
-  readonly onWarning?: (client: Client, warning: Warning) => void;
+  /** Gets a likely mistake in a client's filter. */
+  readonly onWarning?: (client: Client, warning: { reason: string; hint: string }) => void;
 }
 
 /** Aedes calls `deliver0` or `deliverQoS` for each message of a subscriber, and slows publishers down until `done`. */
 type Deliver = (message: Message, done: () => void) => void;
 type DeliveringClient = Client & Record<'deliver0' | 'deliverQoS', Deliver>;
+
+interface Subscriber {
+  readonly id: string;
+  readonly filter: string;
+}
 
 /** A message, with the subscribers of its topic. */
 interface Queued {
@@ -44,45 +53,54 @@ interface Queued {
 }
 
 /** Call it after you have set `broker.authenticate`, and before clients connect. */
-export function filterByContent(broker: Aedes, { winnow, filterOf, onLeftOut, onWarning }: ContentFilterOptions): void {
-  const subscribers = new Subscribers(winnow);
-  const queue = new MessageQueue(subscribers, onLeftOut);
+export function filterByContent(
+  broker: Aedes,
+  { channel, filterOf, onLeftOut, onWarning }: ContentFilterOptions,
+): void {
+  const queue = new MessageQueue(channel, onLeftOut);
   const authenticate = broker.authenticate.bind(broker);
+  let nextId = 0;
   broker.authenticate = (client, username, password, done) =>
     authenticate(client, username, password, (error, isKnown) => {
       const filter = isKnown ? filterOf(client, username) : undefined;
       if (filter === undefined) return done(error, isKnown);
-      const refuse = (returnCode: 3 | 5, message: string): void =>
-        done(Object.assign(new Error(message), { returnCode }), false);
-      // Aedes sends a stored session's messages by another way, on which nothing can wait for a scan.
-      if (!client.clean) return refuse(NOT_AUTHORIZED, 'A filter needs a clean session.');
-      // On an error, Aedes disconnects the client and emits `clientError`.
-      subscribers
-        .add(
-          filter,
-          (failure) => client.closed || client.emit('error', failure),
-          (warning) => onWarning?.(client, warning),
-        )
-        .then(
-          (subscriber) => {
-            if (client.closed) subscribers.remove(subscriber);
-            else client.conn.once('close', () => subscribers.remove(subscriber));
-            queue.intercept(client as DeliveringClient, subscriber);
-            done(null, true);
-          },
-          ({ retryable, message }: WinnowError) => refuse(retryable ? SERVER_UNAVAILABLE : NOT_AUTHORIZED, message),
-        );
+      const refuse = (message: string): void =>
+        done(Object.assign(new Error(message), { returnCode: NOT_AUTHORIZED }), false);
+      // Aedes sends a stored session's messages by another way, on which nothing can wait for Winnow.
+      if (!client.clean) return refuse('A filter needs a clean session.');
+      const id = String(nextId++);
+      let isAccepted = false;
+      channel.add(id, filter, ({ problem, warnings = [] }) => {
+        if (isAccepted) {
+          // After a reconnection, another version of Winnow may refuse the filter. Aedes disconnects on an error.
+          if (problem !== undefined && !client.closed) client.emit('error', new Error(problem.detail));
+          return;
+        }
+        if (problem !== undefined) return refuse(problem.detail);
+        isAccepted = true;
+        for (const warning of warnings) onWarning?.(client, warning);
+        queue.intercept(client as DeliveringClient, { id, filter });
+        done(null, true);
+      });
+      queue.filterCount += 1;
+      const remove = (): void => {
+        channel.remove(id);
+        queue.filterCount -= 1;
+      };
+      if (client.closed) remove();
+      else client.conn.once('close', remove);
     });
 }
 
 class MessageQueue {
-  readonly #subscribers: Subscribers;
+  /** The filters that will judge the next batch, or more. */
+  filterCount = 0;
+  readonly #channel: Channel;
   readonly #onLeftOut: ContentFilterOptions['onLeftOut'];
   readonly #queued: Queued[] = [];
-  #isDraining = false;
 
-  constructor(subscribers: Subscribers, onLeftOut: ContentFilterOptions['onLeftOut']) {
-    this.#subscribers = subscribers;
+  constructor(channel: Channel, onLeftOut: ContentFilterOptions['onLeftOut']) {
+    this.#channel = channel;
     this.#onLeftOut = onLeftOut;
   }
 
@@ -109,39 +127,46 @@ class MessageQueue {
   #enqueue(message: Message): Queued {
     const last = this.#queued.at(-1);
     if (last?.message.payload === message.payload && last.message.topic === message.topic) return last;
-    if (!this.#isDraining) setImmediate(() => void this.#drain());
-    this.#isDraining = true;
+    if (last === undefined) setImmediate(() => this.#flush());
     this.#queued.push({ message, deliveries: [] });
     return this.#queued.at(-1)!;
   }
 
-  async #drain(): Promise<void> {
+  #flush(): void {
+    const messagesMax = Math.min(BATCH_MESSAGES_MAX, Math.ceil(BATCH_MATCHES_MAX / this.filterCount));
     while (this.#queued.length > 0) {
       let bytes = 0;
-      const fitting = this.#queued.slice(0, BATCH_MESSAGES_MAX).filter(({ message }) => {
+      const fitting = this.#queued.slice(0, messagesMax).filter(({ message }) => {
         bytes += Buffer.byteLength(JSON.stringify(message.topic)) + Buffer.byteLength(message.payload);
         return bytes <= BATCH_BYTES_MAX;
       });
-      // A message that fits into no request goes alone and without its payload, to the filters that test only topics.
-      await this.#deliver(this.#queued.splice(0, Math.max(fitting.length, 1)), fitting.length > 0);
+      // A message that fits into no batch goes alone and without its payload, for the filters that test only topics.
+      this.#send(this.#queued.splice(0, Math.max(fitting.length, 1)), fitting.length > 0);
     }
-    this.#isDraining = false;
   }
 
-  async #deliver(batch: readonly Queued[], hasPayloads: boolean): Promise<void> {
-    const records = batch.map(({ message: { topic, payload } }, offset) => ({
-      offset,
+  #send(batch: readonly Queued[], hasPayloads: boolean): void {
+    const records = batch.map(({ message: { topic, payload } }) => ({
       key_text: topic,
-      payload: Buffer.from(hasPayloads ? payload : ''),
+      ...(hasPayloads ? { payload: Buffer.from(payload).toString('base64') } : NO_PAYLOAD),
     }));
-    const canJudge = ({ needsPayload }: Subscriber): boolean => hasPayloads || !needsPayload;
-    const verdicts = await this.#subscribers.judge(records, canJudge);
-    for (const [offset, { message, deliveries }] of batch.entries()) {
-      const { selectedBy, leftOut } = verdicts[offset]!;
-      const unasked = deliveries.filter(({ subscriber }) => !canJudge(subscriber)).length;
-      if (unasked > 0) this.#onLeftOut(message, 'too_large', unasked);
-      for (const [reason, filterCount] of leftOut) this.#onLeftOut(message, reason, filterCount);
-      for (const { subscriber, settle } of deliveries) settle(selectedBy.has(subscriber));
-    }
+    this.#channel.match(records, ({ matches = [], left_out = [], problem }) => {
+      const selectedBy = batch.map(() => new Set<string>());
+      for (const { id, offsets } of matches) for (const offset of offsets) selectedBy[offset]!.add(id);
+      const leftOut = Map.groupBy(left_out, ({ offset }) => offset);
+      for (const [offset, { message, deliveries }] of batch.entries()) {
+        // `record.size` doesn't read the payload, but is wrong without it.
+        const isSelected = ({ id, filter }: Subscriber): boolean =>
+          selectedBy[offset]!.has(id) && (hasPayloads || !filter.includes('size'));
+        if (problem !== undefined || !hasPayloads) {
+          const missed = deliveries.filter(({ subscriber }) => !isSelected(subscriber)).length;
+          if (missed > 0) this.#onLeftOut(message, problem?.code ?? 'too_large', missed);
+        } else {
+          for (const { reason, filter_count } of leftOut.get(offset) ?? [])
+            this.#onLeftOut(message, reason, filter_count);
+        }
+        for (const { subscriber, settle } of deliveries) settle(isSelected(subscriber));
+      }
+    });
   }
 }

@@ -1,6 +1,6 @@
 /**
  * `npm run example:aedes`: runs the MQTT broker Aedes with the plug-in beside this file, on 127.0.0.1:1883 or `MQTT_PORT`.
- * It starts its own Winnow, unless `WINNOW_ADDRESS` names one.
+ * It starts its own Winnow, unless `WINNOW_ADDRESS` names one. `WINNOW_TOKEN` is the API key for that one.
  *
  * To keep it short, a client's user name is its filter. A real broker would look the filter up by that name.
  */
@@ -10,7 +10,7 @@ import { type AddressInfo, createServer } from 'node:net';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { Aedes } from 'aedes';
-import { Winnow } from 'winnow/client';
+import { openChannel } from './channel.js';
 import { filterByContent } from './content-filter.js';
 
 /** Starts `winnow serve` on a free port, and returns its address. It ends with this process. */
@@ -27,10 +27,15 @@ for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exi
 
 const { WINNOW_ADDRESS, WINNOW_TOKEN: token, MQTT_PORT = '1883' } = process.env;
 const address = WINNOW_ADDRESS ?? (await startWinnow());
-// Aedes has only this many messages under way, 100 by default, so no scan can get more.
+const channel = openChannel(
+  `${address}/v1/channel?stream=mqtt&topic=messages`,
+  { 'winnow-shard': 'aedes', ...(token !== undefined && { authorization: `Bearer ${token}` }) },
+  (why) => console.error(JSON.stringify({ channel_lost: why, at: new Date() })),
+);
+// Aedes has only this many messages under way, 100 by default, and then makes publishers wait.
 const broker = await Aedes.createBroker({ concurrency: 1000 });
 filterByContent(broker, {
-  winnow: new Winnow({ address, shard: 'aedes', ...(token !== undefined && { token }) }),
+  channel,
   filterOf: (_client, username) => username,
   onLeftOut: ({ topic, payload }, reason, filters) =>
     console.error(

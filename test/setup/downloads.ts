@@ -4,6 +4,7 @@ import { CLIENTS, MIRRORS } from '../integration/clients/clients.js';
 import { INSTALLS } from '../integration/clients/installs.js';
 import { GENERATOR_DOWNLOADS } from '../integration/generated-clients/generators.js';
 import { GLUE_DOWNLOADS } from '../integration/glue/programs.js';
+import { NATS_EXAMPLE } from '../integration/plug-ins/nats-program.js';
 import { DEBEZIUM } from '../integration/tables/programs.js';
 import { PLATFORMATIC_FOLDER } from '../support/consumers/libraries.js';
 import { testSuite } from '../support/fuzz-mode.js';
@@ -50,6 +51,7 @@ export function downloads(): Download[] {
           DEBEZIUM,
           DUCKDB,
           KUBERNETES,
+          NATS_EXAMPLE,
           ARCHIVE_TOOLS,
           INSTALLS.iam.download!,
           ...GLUE_DOWNLOADS,

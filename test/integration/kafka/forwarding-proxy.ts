@@ -1,5 +1,5 @@
 /**
- * A Kafka proxy that serves each Fetch as docs/guides/call-from-a-broker.md says: it sends the fetched batches to a
+ * A Kafka proxy that serves each Fetch as docs/contract/logs.md says: it sends the fetched batches to a
  * scan, and gives the consumer the page's batches unchanged. It reads no batch itself.
  */
 import { once } from 'node:events';
