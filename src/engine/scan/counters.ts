@@ -35,21 +35,31 @@ export function noCounters(): SliceCounters {
   };
 }
 
-/** Adds up the counters of several slices. */
-export function sumCounters(slices: readonly SliceCounters[]): SliceCounters {
-  const sum = noCounters();
-  for (const counters of slices) addAll(sum, counters);
-  return sum;
-}
-
-/** Both are records whose members are numbers, or such records again. */
-function addAll(sum: object, more: object): void {
-  const [sums, added] = [sum as Record<string, number>, more as Record<string, number | object>];
-  for (const name in added) {
-    const value = added[name]!;
-    if (typeof value === 'number') addTo(sums, name, value);
-    else addAll((sum as Record<string, object>)[name]!, value);
-  }
+/** Adds the counters of one slice to `sum`. PERF: a loop over the names would take a tenth of a small slice's time. */
+export function addCounters(sum: SliceCounters, more: SliceCounters): void {
+  sum.recordsScanned += more.recordsScanned;
+  sum.bytesScanned += more.bytesScanned;
+  sum.matched += more.matched;
+  sum.rejected += more.rejected;
+  sum.unevaluated += more.unevaluated;
+  sum.dropped += more.dropped;
+  sum.bytesExamined += more.bytesExamined;
+  sum.bytesReturned += more.bytesReturned;
+  sum.skippedByIndex += more.skippedByIndex;
+  sum.skippedByPrefilter += more.skippedByPrefilter;
+  sum.unvalidated += more.unvalidated;
+  sum.compileMs += more.compileMs;
+  sum.programsLinked += more.programsLinked;
+  sum.filterCacheHits += more.filterCacheHits;
+  sum.filterCacheMisses += more.filterCacheMisses;
+  sum.sliceMs += more.sliceMs;
+  sum.stagesMs.read += more.stagesMs.read;
+  sum.stagesMs.decode += more.stagesMs.decode;
+  sum.stagesMs.evaluate += more.stagesMs.evaluate;
+  sum.stagesMs.encode += more.stagesMs.encode;
+  for (const name in more.examined) addTo(sum.examined, name, more.examined[name]!);
+  for (const name in more.faults) addTo(sum.faults, name, more.faults[name]!);
+  for (const name in more.leftOut) addTo(sum.leftOut, name, more.leftOut[name]!);
 }
 
 /** Adds `by` to the counter called `name`. */

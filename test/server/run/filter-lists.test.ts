@@ -46,10 +46,11 @@ it.each([100, 20_000])('with a batch after each, joins to %i filters link few fi
   for (let n = 0; n < 1000; n++) {
     join(lists, `new${n}`);
     const versions = lists.forBatch(BATCH_BYTES);
-    expect(versions.length).toBeLessThanOrEqual(6);
+    // There are at most two lists for each power of three, and the first one.
+    expect(versions.length).toBeLessThanOrEqual(2 * 7 + 1);
     for (const { key, memory } of versions) if (seen.size < seen.add(key).size) linked += new PackedList(memory).count;
   }
-  expect(linked / 1000).toBeLessThan(20);
+  expect(linked / 1000).toBeLessThan(10);
 });
 
 it('filters that stay the same end up as one list without removed ones', () => {
@@ -62,6 +63,17 @@ it('filters that stay the same end up as one list without removed ones', () => {
   const settled = lists.forBatch(BATCH_BYTES);
   expect(settled).toMatchObject([{ removals: 0 }]);
   expect(lists.forBatch(2 ** 30)).toBe(settled);
+});
+
+it('a long list is not linked again while a few filters keep joining', () => {
+  const lists = listsWith(5000);
+  const [first] = lists.forBatch(BATCH_BYTES);
+  for (let n = 0; n < 100; n++) {
+    join(lists, `new${n}`);
+    expect(lists.forBatch(2 ** 23)[0]!.key).toBe(first!.key);
+  }
+  for (let n = 0; n < 100; n++) lists.forBatch(2 ** 23);
+  expect(lists.forBatch(BATCH_BYTES)).toHaveLength(1);
 });
 
 it('the lists of removed filters are given up even if no batch follows', () => {

@@ -15,7 +15,7 @@ import { packed, packedForThread } from '../../../api/msgpack.js';
 import { readBatch } from '../../body/batch.js';
 import { BODY_BYTES_PER_MS } from '../../body/body.js';
 import { isCompilingOver } from '../compile-first.js';
-import { sumCounters } from '../counters.js';
+import { addCounters, noCounters } from '../counters.js';
 import type { SliceRunner } from '../slice.js';
 import { CONTROL_CELLS, type ScanState, type SliceCounters, type SliceTask } from '../task.js';
 import { CompiledLists } from './compiled-lists.js';
@@ -37,7 +37,7 @@ const TOO_MANY_MATCHES: Problem = {
 interface Turn {
   readonly task: BatchesTask;
   readonly startedAtMs: number;
-  readonly counters: SliceCounters[];
+  readonly counters: SliceCounters;
 }
 
 export class BatchRunner {
@@ -54,7 +54,7 @@ export class BatchRunner {
 
   run(task: BatchesTask): BatchesReply {
     const { clock } = this.#runner.deps;
-    const turn: Turn = { task, startedAtMs: clock.nowMs(), counters: [] };
+    const turn: Turn = { task, startedAtMs: clock.nowMs(), counters: noCounters() };
     const replies: Uint8Array[] = [];
     const results: (number | Problem)[] = [];
     let progress: BatchProgress | undefined;
@@ -79,7 +79,7 @@ export class BatchRunner {
     }
     const bytes = new Uint8Array(length);
     replies.reduce((at, reply) => (bytes.set(reply, at), at + reply.length), 0);
-    const counters = { ...sumCounters(turn.counters), sliceMs: clock.nowMs() - turn.startedAtMs };
+    const counters = { ...turn.counters, sliceMs: clock.nowMs() - turn.startedAtMs };
     return { bytes, results, progress, matched, counters };
   }
 
@@ -136,7 +136,7 @@ export class BatchRunner {
         deadlineAtMs: Infinity,
       });
       if ('problem' in reply) throw new Refusal(reply.problem);
-      turn.counters.push(reply.ok.counters);
+      addCounters(turn.counters, reply.ok.counters);
       findings.addSlice(compiled.scan.spec, reply.ok);
       if (findings.replyBytes > CHANNEL_REPLY_BYTES_MAX) return TOO_MANY_MATCHES;
       state = reply.ok.done ? null : reply.ok.state;

@@ -16,7 +16,7 @@ import type { CompileCost } from '../compile/compilations.js';
 import type { CompiledFilterEntry, CompiledScan, ScanCompiler } from '../compile/compile.js';
 import { entriesBytes } from '../compile/compiled-memory.js';
 import { stricterRules } from '../compile/filter-tasks.js';
-import { noCounters } from '../counters.js';
+import { addCounters, noCounters } from '../counters.js';
 import type { FilterEntrySpec } from '../plan/spec.js';
 import type { SliceRunner } from '../slice.js';
 import type { SliceCounters } from '../task.js';
@@ -68,16 +68,12 @@ export class CompiledLists {
    * Returns the compiled list, whose `key` is then the `scanKey` of its slices. Returns undefined if `isSliceOver` came
    * first, and the next call goes on compiling. Adds the cost to `counters`.
    */
-  prepare(
-    { key, memory }: ListVersion,
-    isSliceOver: () => boolean,
-    counters: SliceCounters[],
-  ): CompiledList | undefined {
+  prepare({ key, memory }: ListVersion, isSliceOver: () => boolean, counters: SliceCounters): CompiledList | undefined {
     const known = this.#lists.get(key);
     if (known !== undefined) return known;
     const start = (cost: CompileCost): Steps<void> => this.#compile(key, new PackedList(memory), cost);
     const cost = this.#compiler.compilations.run(key, start, isSliceOver);
-    if (cost !== undefined) counters.push(cost);
+    if (cost !== undefined) addCounters(counters, cost);
     return this.#lists.get(key);
   }
 

@@ -2,11 +2,12 @@
  * Keeps a channel's filters in a few immutable lists, oldest first. A compiled list can't change, so a single list would
  * have to be linked again for every join. But each list reads a batch's records again, so there must be few.
  *
- * - New filters wait until a batch needs them. They then become a list, which is merged with the newest lists that
- *   aren't much larger. So a filter is linked about log n times in its life, and there are at most about log n lists.
+ * - New filters wait until a batch needs them, and then become a list. A list is merged with the newer ones once those
+ *   have twice its filters. So a filter is linked about log n times in its life, and there are about log n lists.
  * - A removed filter is only marked, until a quarter of its list is removed.
  * - A list also counts what batches have spent on the lists after it, and on its removed filters. Once that equals the
  *   cost of merging them, they are merged. So filters that stay the same end up as one list.
+ * - Replies wait while a list is linked. So a long list forgets that count at each change, unless much has changed.
  *
  * Invariant: the versions that `forBatch` has returned never change.
  */
@@ -14,8 +15,11 @@ import { LIST_CLOSED, type PackedFilter, PackedList } from '../../../engine/scan
 import type { ListVersion } from '../../../engine/scan/channel/task.js';
 import type { ScanSpec, SchemaSpec } from '../../../engine/scan/plan/spec.js';
 
-/** A list is merged with the newer ones unless it has more than this many times their filters. */
-const GROWTH = 3;
+/** A list is merged with the newer ones once they have this many times its filters. */
+const GROWTH = 2;
+
+/** Linking a list of this length takes about a tenth of a second. */
+const LONG_LIST_FILTERS = 4096;
 
 /** Linking costs about as much as for this many more filters, however short the list is. */
 const LINK_FILTERS_FIXED = 8;
@@ -24,8 +28,8 @@ const LINK_FILTERS_FIXED = 8;
 const SCAN_COST = 16_000;
 const LINK_COST = 16_000;
 
-/** The share of a list's memory that its removed filters may take. */
-const REMOVED_SHARE_MAX = 1 / 4;
+/** The share of a list that may be removed, or have joined after it, before linking it again is worth the wait. */
+const CHANGED_SHARE = 1 / 4;
 
 /** A filter that has compiled. */
 export interface NewFilter {
@@ -115,12 +119,14 @@ export class FilterLists {
   forBatch(batchBytes: number): readonly ListVersion[] {
     const lists = this.#lists;
     const isJoined = this.#unlisted.size > 0;
+    const isChanged = isJoined || this.#versions === undefined;
     let [from, newer] = [lists.length, this.#unlisted.size];
     for (let at = lists.length - 1; at >= 0; at--) {
       const list = lists[at]!;
       const count = list.members.length - list.removals;
       if (newer > 0 || list.removals > 0) list.wasted += SCAN_COST + batchBytes;
-      const isOutgrown = isJoined && count <= GROWTH * newer + LINK_FILTERS_FIXED;
+      if (isChanged && count > LONG_LIST_FILTERS && newer < count * CHANGED_SHARE) list.wasted = 0;
+      const isOutgrown = newer >= GROWTH * count;
       newer += count;
       if (isOutgrown || list.wasted >= (newer + LINK_FILTERS_FIXED) * LINK_COST * this.#workers) from = at;
     }
@@ -154,7 +160,7 @@ export class FilterLists {
     for (const [index, member] of members.entries()) {
       member.list = list;
       member.index = index;
-      list.removableBytes += member.memoryBytes * REMOVED_SHARE_MAX;
+      list.removableBytes += member.memoryBytes * CHANGED_SHARE;
     }
     this.#lists.splice(from, 0, list);
   }
