@@ -58,7 +58,7 @@ function document(expr: unknown): FilterDocument {
   return { v: 1, evaluator_version: 1, expr, codec: 'json', fault_policy: 'drop' };
 }
 
-/** A thousand filters that the equality index tells apart. */
+/** A thousand filters that the index tells apart. */
 function equalityFilters(): FilterDocument[] {
   return Array.from({ length: EQUALITIES }, (_, i) =>
     document(pred('source.slot', 'eq', long(i * (ORBIT_SLOTS / EQUALITIES)))),

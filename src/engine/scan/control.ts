@@ -230,7 +230,7 @@ export class SliceControl {
     if (Atomics.load(this.cells, CONTROL_CANCEL) !== 0) return CHECK_CANCELLED;
     const nowMs = this.clock.nowMs();
     if (nowMs >= this.deadlineAtMs) return CHECK_DEADLINE;
-    // The equality index decompresses keys outside any evaluation, so count that work here.
+    // The index decompresses keys outside any evaluation, so count that work here.
     if (this.hasMoved) this.addWork(0);
     const elapsedMs = nowMs - this.startedAtMs;
     const isInTime = elapsedMs < this.timeMaxMs;

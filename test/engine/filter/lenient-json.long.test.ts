@@ -71,7 +71,7 @@ describe('a key', () => {
     ['auto', 'json'],
     ['json', 'auto'],
   ])('may have NaN with every codec, and is otherwise lenient only under auto: %s, then %s', (...codecs) => {
-    // The equality index shares the reading of a key among many filters.
+    // The index shares the reading of a key among many filters.
     const filters = codecs.flatMap((codec) =>
       Array.from({ length: 20 }, (_, id) => cel(`record.key.id == ${id}`, codec)),
     );

@@ -86,6 +86,14 @@ test('records rejected by a thousand equalities, without being asked', () => {
   expectQuiet(Array.from({ length: 1000 }, (_, i) => numbered('eq', RECORDS + i)));
 });
 
+test.each([
+  ['ranges', (i: number) => `n > ${RECORDS + i}.5`],
+  ['prefixes', (i: number) => `s.startsWith("some ${i}/")`],
+  ['computed texts', (i: number) => `s.lowerAscii() == "x${i}"`],
+])('records rejected by three hundred %s, without being asked', (_, textOf) => {
+  expectQuiet(Array.from({ length: 300 }, (_filter, i) => ({ dialect: 'cel', filter_text: textOf(i) })));
+});
+
 test('records rejected by sixteen ranges', () => {
   expectQuiet(Array.from({ length: 16 }, (_, i) => numbered('gt', RECORDS + i)));
 });
@@ -100,7 +108,7 @@ test.each(['iggy', 'ndjson'] as const)('%s records rejected by forty filters tha
     }),
   );
   const unasked = expectQuiet(filters, format, BATCHES_GROWTH_MAX);
-  // The equality index can't rule these filters out, so only the kernel's answers spare their evaluation.
+  // So few filters stay in the kernel, whose answers spare their evaluation.
   if (engineKernel()) expect(unasked).toBeGreaterThan(0.9 * RECORDS * filters.length);
 });
 

@@ -1,6 +1,6 @@
 /**
  * Many filters in one pass: each gets exactly the pages that it would get alone, whatever the others do, over any number
- * of slices and workers, with the equality index and without it (docs/contract/scan-protocol.md §1 "All filters run in one pass").
+ * of slices and workers, with the index and without it (docs/contract/scan-protocol.md §1 "All filters run in one pass").
  */
 import { expect, test } from 'vitest';
 import { EVALUATIONS_BETWEEN_CHECKS } from '../../../src/core/limits/limits.js';

@@ -12,6 +12,7 @@ import { encodeHeaders } from '../../../../src/engine/segment/header-encode.js';
 import { fuzzScale, fuzzSeed } from '../../../support/fuzz-mode.js';
 import { encodeIggySegment, type IggyRecord } from '../../../support/segment/iggy-frames.js';
 import { newKernel } from '../../../support/kernel.js';
+import { loweredIn } from '../../../support/filter/languages.js';
 import { DEFAULT_LIMITS } from '../../../support/filter/program.js';
 import { cachedRegexEngine } from '../../../support/filter/regex-engine.js';
 import { runSkipDifferential } from '../../../support/filter/skip-differential.js';
@@ -118,6 +119,30 @@ describe('passing over rows', () => {
     expect(passed).toBeGreaterThan(fuzzScale(10_000));
     expect(met).toBeGreaterThan(fuzzScale(2_000));
     expect(evaluated).toBeGreaterThan(fuzzScale(100));
+  });
+
+  it.each([
+    ['a second header', (n: number) => `headers.h == "a" && headers.g == "g${n}"`],
+    ['a prefix below a header', (n: number) => `headers.h == "a" && headers.g.startsWith("g${n}")`],
+    ['a prefix of a header', (n: number) => `headers.g.startsWith("g${n}")`],
+    ['either of two headers', (n: number) => `headers.h == "h${n}" || headers.g == "g${n}"`],
+    ['a list in the payload', (n: number) => `"g${n}" in tags`],
+  ])('ends at the first match of many filters that the index finds by %s', (_, filterOf) => {
+    const filters = Array.from({ length: 20 }, (_filter, n) => loweredIn('cel', filterOf(n)));
+    const program = compileProgram(filters, programInputs(cachedRegexEngine, DEFAULT_LIMITS, kernel));
+    for (const filter of filters.keys()) program.setActive(filter, true);
+    const records = ['x', 'g7', 'z'].map((value, offset) => ({
+      offset,
+      headers: encodeHeaders([
+        { key: 'h', value: text(offset === 0 ? 'b' : 'a') },
+        { key: 'g', value: text(value) },
+      ]),
+      payload: Buffer.from(`{"tags":["${value}"]}`),
+    }));
+    const bytes = encodeIggySegment(records);
+    kernel.readBuffer.set(bytes);
+    frames.begin(kernel.exports.readFrames(0, bytes.length, records.length, 0));
+    expect(program.skipRejected(frames, kernel.readBuffer, 0, frames.count)).toBe(1);
   });
 
   it('runs no JavaScript for most rejected rows, and stops at every record that is read by other rules', () => {
