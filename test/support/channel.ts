@@ -1,5 +1,6 @@
 /** A caller of a channel, for tests. It keeps a queue of unanswered messages, as a broker does. */
 import { once } from 'node:events';
+import type { SecureContextOptions } from 'node:tls';
 import { WebSocket } from 'ws';
 import { decodeMsgpack, encodeMsgpack } from '../../src/api/msgpack.js';
 
@@ -18,8 +19,9 @@ export async function openChannel(
   { port }: { readonly port: number },
   headers: Record<string, string> = {},
   query = 'stream=s&topic=t',
+  tls?: SecureContextOptions,
 ): Promise<TestChannel> {
-  const socket = new WebSocket(`ws://127.0.0.1:${port}/v1/channel?${query}`, { headers });
+  const socket = new WebSocket(`${tls ? 'wss' : 'ws'}://127.0.0.1:${port}/v1/channel?${query}`, { headers, ...tls });
   const unanswered: ((reply: unknown) => void)[] = [];
   socket.on('message', (bytes: Buffer, isBinary) =>
     unanswered.shift()!(isBinary ? decodeMsgpack(bytes) : JSON.parse(bytes.toString())),

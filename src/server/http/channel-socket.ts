@@ -11,6 +11,7 @@ import type { Socket } from 'node:net';
 import { type WebSocket, WebSocketServer } from 'ws';
 import { Refusal, refuse } from '../../core/error-codes.js';
 import { UNCOUNTED_CHANNEL_BYTES } from '../../core/limits/channel-limits.js';
+import { MSGPACK_BODY_BYTES_MAX } from '../../core/limits/service-limits.js';
 import type { BatchesReply } from '../../engine/scan/channel/task.js';
 import type { BodyBudget } from '../run/body-budget.js';
 import { untilAvailable } from '../run/channel/channel-scope.js';
@@ -44,6 +45,9 @@ const SILENT_MS_MAX = 4 * PING_MS;
 
 /** How long the caller has to confirm a close. */
 const CLOSE_MS = 1000;
+
+/** The largest message may come in fragments of this size. Some libraries cut every message into pieces of 4 KiB. */
+const FRAGMENT_BYTES_MIN = 1024;
 
 /** The bytes of a client's ping or pong beside its payload. */
 const CONTROL_HEAD_BYTES = 6;
@@ -89,7 +93,8 @@ export class ChannelSocket implements ChannelPeer {
     const maxPayload = Math.max(config.http.json_body_max, config.http.msgpack_body_max);
     // Workers check that a text is UTF-8, and say where it isn't.
     const options = { maxPayload, skipUTF8Validation: true, closeTimeout: CLOSE_MS, clientTracking: false };
-    const server = new WebSocketServer({ ...options, noServer: true, handleProtocols: () => false });
+    const maxFragments = Math.ceil(MSGPACK_BODY_BYTES_MAX / FRAGMENT_BYTES_MIN);
+    const server = new WebSocketServer({ ...options, maxFragments, noServer: true, handleProtocols: () => false });
     server.on('headers', (headers) => headers.push(`x-request-id: ${trace.requestId}`));
     server.on('wsClientError', ({ message }) => refuse('invalid_request', `Invalid WebSocket handshake: ${message}.`));
     this.#channel = channel;
@@ -193,7 +198,8 @@ export class ChannelSocket implements ChannelPeer {
     const { runner, trace } = this.#call;
     const closed = this.#closing.signal;
     const budget = (this.#budget ??= runner().newBodyBudget(trace.shard, Infinity, closed));
-    const bytes = (this.#allowedBytes = 2 * this.#partialBytes);
+    this.#allowedBytes = 2 * this.#partialBytes;
+    const bytes = Math.min(this.#allowedBytes, MSGPACK_BODY_BYTES_MAX);
     this.#isReserving = true;
     await untilAvailable({ options: runner().settings, closed }, () => budget.reserve(bytes));
     this.#isReserving = false;

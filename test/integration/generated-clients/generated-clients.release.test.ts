@@ -118,7 +118,7 @@ it.each(JAVA_LIBRARIES)(
   async (client) => {
     const replies = Object.values(paths)
       .flatMap((methods) => Object.values(methods))
-      .flatMap(({ responses }) => responses['200']!.content['application/json'] ?? [])
+      .flatMap(({ responses }) => responses['200']?.content['application/json'] ?? [])
       .flatMap(({ schema, example }) => (schema.$ref ? [{ model: schema.$ref.split('/').at(-1), example }] : []));
     expect(replies.length).toBeGreaterThan(50);
     const file = join(folder, 'replies.txt');

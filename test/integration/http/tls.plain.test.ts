@@ -10,6 +10,7 @@ import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { loadConfig } from '../../../src/config/load.js';
 import { PROCESS_CLOCK, WALL_CLOCK } from '../../../src/core/clock.js';
 import { type Identity, issueIdentity, makeIdentity } from '../../support/certificates.js';
+import { add, batch, openChannel } from '../../support/channel.js';
 import {
   ask,
   connections,
@@ -177,6 +178,19 @@ describe('a connection', () => {
     const clock = vi.spyOn(WALL_CLOCK, 'unixMs').mockReturnValue(Date.now() + 3 * 86_400_000);
     onTestFinished(() => clock.mockRestore());
     expect((await scan(service, caller)).headers.connection).toBe('close');
+  });
+
+  it("carries a channel only with a client's certificate, and until that expires", async () => {
+    const service = await serviceWith(tls.mutual);
+    const openWith = (options: object) => openChannel(service, {}, undefined, options);
+    await expect(openChannel(service)).rejects.toMatchObject({ status: 400 });
+    await expect(openWith(tls.showing())).rejects.toMatchObject({ status: 403 });
+    const channel = await openWith(TRUSTED);
+    await channel.send(add('a', 'true'));
+    expect(await channel.send(batch({ pad: 'x'.repeat(1_000_000) }))).toMatchObject({ matches: [{ id: 'a' }] });
+    const clock = vi.spyOn(WALL_CLOCK, 'unixMs').mockReturnValue(Date.now() + 3 * 86_400_000);
+    onTestFinished(() => clock.mockRestore());
+    expect(await channel.closed).toBe(1001);
   });
 
   it('is closed if its handshake never begins, or comes a byte at a time', async () => {

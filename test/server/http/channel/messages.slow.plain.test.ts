@@ -116,6 +116,17 @@ it('bytes that are no JSON or MessagePack are refused, and the channel stays ope
   expect(replies.map((reply) => reply.problem?.code)).toEqual([...Array(5).fill('invalid_request'), undefined]);
 });
 
+it('a message may come in many fragments, with pings between them', async () => {
+  const channel = await openChannel(service);
+  await channel.send(add('a', 'n == 1'));
+  const text = JSON.stringify(batch({ n: 1, pad: 'x'.repeat(300_000) }));
+  for (let at = 0; at < 290_000; at += 1000) {
+    channel.socket.send(text.slice(at, at + 1000), { fin: false });
+    if (at % 100_000 === 0) channel.socket.ping();
+  }
+  expect(matchesOf(await channel.send(text.slice(290_000)))).toEqual({ a: [0] });
+});
+
 it('a new filter gets its warnings', async () => {
   const channel = await openChannel(service);
   const filter = { v: 1, evaluator_version: 1, expr: { present: 'a' }, codec: 'json', colour: 'red' };
