@@ -16,6 +16,9 @@ export function finishSteps<Result>(steps: Iterator<unknown, Result, undefined>)
 /** PERF: a pause and its look at the clock cost about as much as a cheap item, so a step has this many items. */
 const ITEMS_PER_STEP = 16;
 
+/** The same for items that take about a microsecond. */
+export const QUICK_ITEMS_PER_STEP = 256;
+
 /** The most items that are sorted in one step. */
 const SORTED_ITEMS_PER_STEP = 1024;
 
@@ -33,17 +36,18 @@ export function* sortInSteps<Item>(items: readonly Item[], compare: (one: Item, 
 export function* mapInSteps<Item, Made>(
   items: readonly Item[],
   make: (item: Item, index: number) => Made,
+  itemsPerStep: number = ITEMS_PER_STEP,
 ): Steps<Made[]> {
   const made: Made[] = [];
   for (let index = 0; index < items.length; index++) {
     made.push(make(items[index]!, index));
-    if (made.length % ITEMS_PER_STEP === 0) yield;
+    if (made.length % itemsPerStep === 0) yield;
   }
   return made;
 }
 
-/** Like `Map.groupBy`, for a `keyOf` that takes well under a millisecond. */
+/** Like `Map.groupBy`, for a `keyOf` that takes about a microsecond. */
 export function* groupInSteps<Item, Key>(items: readonly Item[], keyOf: (item: Item) => Key): Steps<Map<Key, Item[]>> {
-  const keys = yield* mapInSteps(items, keyOf);
+  const keys = yield* mapInSteps(items, keyOf, QUICK_ITEMS_PER_STEP);
   return Map.groupBy(items, (_item, index) => keys[index]!);
 }

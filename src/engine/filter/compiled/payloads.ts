@@ -12,7 +12,7 @@ import { isHeaderCodec, needsSchema, type PlainCodec } from '../../../core/codec
 import { compressionOf } from '../../../core/record/compression.js';
 import { comparePaths, type Path, pathKey } from '../../../core/record/path.js';
 import { PAYLOAD_SCHEMA_HEADERS, type SchemaHeaders } from '../../../core/record/schema-headers.js';
-import { groupInSteps, mapInSteps, type Steps } from '../../../core/steps.js';
+import { groupInSteps, mapInSteps, QUICK_ITEMS_PER_STEP, type Steps } from '../../../core/steps.js';
 import { Slots } from '../../../core/record/slots.js';
 import { NO_REASON, type Reason, TOO_DEEP, TOO_LARGE } from '../../../core/record/verdict.js';
 import {
@@ -217,6 +217,6 @@ function* wantedPaths(filters: readonly LoweredFilter[]): Steps<Path[]> {
     if (leaf.node === 'constant') return;
     for (const source of sourcesOf(leaf)) if ('path' in source) paths.set(pathKey(source.path), source.path);
   };
-  yield* mapInSteps(filters, ({ root }) => forEachLeaf(root, gather));
+  yield* mapInSteps(filters, ({ root }) => forEachLeaf(root, gather), QUICK_ITEMS_PER_STEP);
   return [...paths.values()].sort(comparePaths);
 }

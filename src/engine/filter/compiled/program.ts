@@ -19,7 +19,7 @@ import { QUICK_WORK_MAX } from '../../../core/limits/expression-limits.js';
 import { pathKey } from '../../../core/record/path.js';
 import { MARK_RULED_OUT } from '../../../core/record/record-marks.js';
 import { MATCH, NO_MATCH, UNKNOWN } from '../../../core/record/truth.js';
-import { finishSteps, mapInSteps, type Steps } from '../../../core/steps.js';
+import { finishSteps, mapInSteps, QUICK_ITEMS_PER_STEP, type Steps } from '../../../core/steps.js';
 import {
   FAULT,
   FOREIGN_CODEC,
@@ -233,7 +233,7 @@ export function* compileProgramInSteps<Schema extends FamilySchema>(
     return [payload.source, slot ?? NO_SLOT];
   };
   const tapeTests = new TapeTests(payloadOf, record, deps);
-  yield* mapInSteps(filters, (filter) => tapeTests.add(filter));
+  yield* mapInSteps(filters, (filter) => tapeTests.add(filter), QUICK_ITEMS_PER_STEP);
   const typedOf: ProgramParts['typedOf'] = (filter, source) =>
     source.from === 'header'
       ? tapeTests.headerReader(filter, ...findSlot(filter, source))
