@@ -82,6 +82,18 @@ it('a fast sender is slowed, a quiet shard goes ahead of its backlog, and nothin
   expect((await Promise.all(replies)).map(matchesOf)).toEqual(times(200, () => ({ a: [0] })));
 });
 
+it('a long batch gives the only worker to other shards between its slices', async () => {
+  const single = await serviceWith({ WINNOW_SLICE_TIME_MAX: '1ms' });
+  const [long, quiet] = [await openInShard('long', single), await openInShard('quiet', single)];
+  await Promise.all([quiet.send(add('a', 'true')), ...times(20, (n) => long.send(add(`f${n}`, `n + 1 == ${n}`)))]);
+  await Promise.all([long.send(batch({})), quiet.send(batch({}))]);
+  const tasksBefore = await stat(single, 'winnow_slice_seconds');
+  const longReply = long.send(batch(...times(50_000, () => ({ n: 100 }))));
+  await eventually(async () => (await stat(single, 'winnow_slice_seconds')) > tasksBefore);
+  expect(await Promise.race([longReply, quiet.send(batch({}))])).toMatchObject({ matches: [{ id: 'a' }] });
+  expect(await longReply).toEqual({ matches: [], left_out: [] });
+});
+
 it("a caller that doesn't read is slowed, and gets every reply once it reads", async () => {
   const channel = await openInShard('a');
   await Promise.all(times(200, (n) => channel.send(add(String(n).padEnd(128, 'x'), 'true'))));
