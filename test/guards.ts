@@ -89,8 +89,8 @@ const AGAINST_LOSS = [
   'integration/cli/grep-output',
   'integration/cli/preview',
   'server/http/sparse.long',
-  'server/http/channel/messages.slow.plain',
-  'server/http/channel/outages.slow.plain',
+  'server/http/channel/messages.long',
+  'server/http/channel/outages.long',
   'server/http/record-lists.long',
   'api/record-lists.long',
   'server/http/routes/generated-callers.long',
@@ -146,7 +146,7 @@ const AGAINST_LOSS = [
 const AGAINST_LEAKS = [
   // Who may read
   'server/http/auth/forwarded.long',
-  'server/http/channel/access.slow.plain',
+  'server/http/channel/access.long',
   'server/http/auth/own-schemas.long',
   'server/http/auth/reach.long',
   'server/http/auth/renewed-access.long',

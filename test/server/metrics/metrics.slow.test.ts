@@ -32,6 +32,8 @@ const CONTRACT_NAMES = [
   'broker_throttled_seconds_total',
   'admission_wait_seconds',
   'scans_running',
+  'channels_open',
+  'channel_filters',
   'shard_refused_total',
   'shard_worker_seconds_total',
   'shard_scans_total',
