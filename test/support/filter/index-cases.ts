@@ -30,7 +30,17 @@ const LARGE_PATTERN = '[01]{500}';
 const LONG_TEXT = 's'.repeat(200_000);
 const zeros = (count: number): number[] => Array<number>(count).fill(0);
 
+const MANY_FIELDS = zeros(60)
+  .map((_, n) => `i == field${n}`)
+  .join(' || ');
+
 export const INDEX_CASES: readonly IndexCase[] = [
+  cel(
+    'a fault in the part of a loop that is too large to look up',
+    (n) => `list.exists(i, ${MANY_FIELDS} || s.matches("${LARGE_PATTERN}")) && level > ${n}`,
+    json({ list: [1], s: LONG_TEXT, level: -1 }),
+    'too_large',
+  ),
   cel(
     'a text that is too long for a regex, and lacks its literal',
     (n) => `s.matches("x${n % 2}y${LARGE_PATTERN}")`,

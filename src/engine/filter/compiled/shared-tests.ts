@@ -53,7 +53,7 @@ export interface IndexParts extends ProgramParts {
 export function checkTest(filter: LoweredFilter, { leaf, probe, kind }: Check, parts: IndexParts): Test {
   const { record } = parts;
   if (probe !== undefined) return probeTest(filter, probe, kind, parts, createTypeTest(kind, parts));
-  // A search has a separate work budget and may decompress values, so it is never quick.
+  // It has no probe. A search, for example, has a separate work budget and may decompress values, so it is never quick.
   if (leaf.node === 'expression') return () => FAULTED;
   let test: Test;
   if (leaf.node === 'text' && leaf.kind === 'regex') {

@@ -36,16 +36,28 @@ interface Comparison extends Pick<Keys, 'kind' | 'values'> {
 const COMPARISON_WORK_FACTOR = 5;
 
 /**
+ * Each probe repeats the leaf's inputs and the loops around it, in its name and in its code. So the probes of a large
+ * expression could take a hundred times its memory. Once their names have this length, the rest isn't looked up.
+ */
+const PROBE_NAMES_LENGTH_MAX = 2 ** 15;
+
+/** A probe that the leaf has already takes no more memory, but naming it again takes time. */
+const REPEATED_NAME_SHARE = 1 / 16;
+
+/**
  * `scope` names the rules by which the filter reads what the leaf reads. `isRequired` is true if the leaf is part of
  * the filter's requirement (`../requirement.ts`).
  */
 export function describeExpression(leaf: ExpressionLeaf, scope: string, isRequired: boolean): Condition {
-  if (leaf.inputs.some(({ from }) => from === 'search'))
-    return { covers: NONE, checks: [{ name: 'search', leaf, findsFaults: true }] };
+  // A check without a probe always fails.
+  const unindexed: Condition = { covers: NONE, checks: [{ name: 'unindexed', leaf, findsFaults: true }] };
+  if (leaf.inputs.some(({ from }) => from === 'search')) return unindexed;
   const isOnPayload = readsPayload(leaf);
   const findsFaults = expressionMayFault(leaf);
   const workMax = findProbeWorkMax(leaf, isOnPayload ? PROBE_WORK_MAX : QUICK_WORK_MAX);
   const inputs = nameOf(leaf.inputs);
+  const names = new Set<string>();
+  let namesLength = 0;
   const describe = (term: Term, loops: readonly TermOf<'quantify'>[]): Condition => {
     if (term.term === 'and' || term.term === 'or') {
       const operands = term.operands.map((operand) => describe(operand, loops));
@@ -56,9 +68,12 @@ export function describeExpression(leaf: ExpressionLeaf, scope: string, isRequir
       const where = describe(term.where, [...loops, term]);
       return term.quantifier === 'all' ? { ...where, covers: NONE } : where;
     }
+    if (namesLength > PROBE_NAMES_LENGTH_MAX) return unindexed;
     const checkOf = (subject: Term, kind?: Keys['kind'], isContainer = false): Check & { probe: Probe } => {
       const whole = loops.reduceRight<Term>((where, loop) => ({ ...loop, quantifier: 'exists', where }), subject);
       const text = internName([scope, inputs, nameOf(whole), loops.length, isContainer, workMax].join(' '));
+      namesLength += text.length * (names.has(text) ? REPEATED_NAME_SHARE : 1);
+      names.add(text);
       const probe: Probe = { via: 'term', leaf: { ...leaf, term: whole, workMax, text }, term: subject, isContainer };
       return { name: internName(`${kind} ${text}`), leaf: probe.leaf, probe, kind, findsFaults };
     };

@@ -1,6 +1,7 @@
 /** The kinds of key that the index looks up: each spares evaluations in every language that has it, and changes no result. */
 import { describe, expect, it } from 'vitest';
 import { SELECTED, verdictOf } from '../../../../src/core/record/verdict.js';
+import { coversOf } from '../../../../src/engine/filter/compiled/filter-covers.js';
 import { compileProgram, compileProgramInSteps } from '../../../../src/engine/filter/compiled/program.js';
 import type { FilterOptions } from '../../../../src/engine/filter/dialect/compiled-filter.js';
 import { encodeHeaders } from '../../../../src/engine/segment/header-encode.js';
@@ -144,6 +145,25 @@ it('builds the index in a number of steps that grows like the number of filters'
   );
   expect(few).toBeGreaterThan(500);
   expect(many! / few!).toBeCloseTo(4, 0);
+});
+
+describe('a loop with 200 alternatives', () => {
+  const coversOfLoop = (list: string, alternativeOf: (n: number) => string) => {
+    const alternatives = Array.from({ length: 200 }, (_, n) => alternativeOf(n));
+    return coversOf(loweredIn('cel', `${list}.exists(i, ${alternatives.join(' || ')})`));
+  };
+
+  it.each([
+    ['its inputs', 'items', (n: number) => `i == field${n}`],
+    ['its list', `items.filter(x, x != "${'x'.repeat(10_000)}")`, (n: number) => `i.field${n} == 1`],
+  ])("doesn't keep a copy of %s for each", (_, list, alternativeOf) => {
+    const { checks } = coversOfLoop(list, alternativeOf);
+    expect(checks.reduce((sum, { name }) => sum + name.length, 0)).toBeLessThan(100_000);
+  });
+
+  it('is indexed if they all test one value', () => {
+    expect(coversOfLoop('items', (n) => `i.sku.startsWith("S-${n}")`).covers).toHaveLength(1);
+  });
 });
 
 it.each(INDEX_CASES)('skips no filter on $name', (one) => {
