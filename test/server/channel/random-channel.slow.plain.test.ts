@@ -7,6 +7,7 @@ import { encodeMsgpack } from '../../../src/api/msgpack.js';
 import { PAYLOAD_BYTES_MAX } from '../../../src/core/limits/limits.js';
 import { NO_REASON, REASON_NAMES, reasonOf, SELECTED, verdictOf } from '../../../src/core/record/verdict.js';
 import { Evaluator } from '../../../src/engine/filter/reference/evaluate.js';
+import { add, batch, matchesOf, openChannel } from '../../support/channel.js';
 import { loweredIn } from '../../support/filter/languages.js';
 import { givenRecord } from '../../support/filter/oracle.js';
 import { cachedRegexEngine } from '../../support/filter/regex-engine.js';
@@ -92,16 +93,16 @@ function* createSteps(random: Seeded, count: number): Generator<Step> {
     const crowd = random.chance(0.08) ? random.below(120) : 1;
     for (let left = kind === 'batch' ? 0 : crowd; left > 0; left--) {
       const id = `s${random.below(400)}`;
-      const add = { id, dialect: 'cel', filter_text: createFilter(random), validate: 'all' };
+      const entry = { id, dialect: 'cel', filter_text: createFilter(random), validate: 'all' };
       if (kind === 'remove') {
         filters.delete(id);
         yield { message: { remove: id }, expected: { removed: id } };
       } else if (kind === 'refuse') {
-        yield { message: { add: { ...add, filter_text: 'level >' } }, expected: { refused: 'invalid_request' } };
+        yield { message: { add: { ...entry, filter_text: 'level >' } }, expected: { refused: 'invalid_request' } };
       } else {
-        const lowered = loweredIn('cel', add.filter_text, { fault_policy: 'drop' });
+        const lowered = loweredIn('cel', entry.filter_text, { fault_policy: 'drop' });
         filters.set(id, new Evaluator(lowered, decodersOf(lowered, NO_SOURCES), cachedRegexEngine));
-        yield { message: { add }, expected: { added: id } };
+        yield { message: { add: entry }, expected: { added: id } };
       }
     }
     if (kind !== 'batch') continue;
@@ -147,4 +148,15 @@ it.each([
       if ('removed' in step.expected) accepted.delete(step.message.remove!);
     }
   }
+});
+
+it('a batch whose matches span many slices gives each match once, in order', FUZZ_SUITE, async () => {
+  const channel = await openChannel(await serviceWith({ WINNOW_POOL_WORKERS: '2' }));
+  const ids = Array.from({ length: 150 }, (_, n) => `s${n}`);
+  const policyOf = (n: number) => ({ fault_policy: n % 2 === 0 ? 'drop' : 'pass', validate: 'all' });
+  await Promise.all(ids.map((id, n) => channel.send(add(id, `total > ${n}`, policyOf(n)))));
+  const totals = Array.from({ length: 1500 }, (_, at) => (at % 100 === 7 ? undefined : (37 * at) % 200));
+  const reply = await channel.send(batch(...totals.map((total) => (total === undefined ? '{"total"' : { total }))));
+  const expectedOf = (n: number) => totals.flatMap((total, at) => ((total ?? (n % 2) * 200) > n ? at : []));
+  expect(matchesOf(reply)).toEqual(Object.fromEntries(ids.map((id, n) => [id, expectedOf(n)])));
 });

@@ -138,8 +138,8 @@ export class BatchRunner {
       if ('problem' in reply) throw new Refusal(reply.problem);
       addCounters(turn.counters, reply.ok.counters);
       findings.addSlice(compiled.scan.spec, reply.ok);
+      state = reply.ok.done ? null : findings.takeOpenPages(compiled.scan.spec, reply.ok.state);
       if (findings.replyBytes > CHANNEL_REPLY_BYTES_MAX) return TOO_MANY_MATCHES;
-      state = reply.ok.done ? null : reply.ok.state;
       if (reply.ok.done) list += 1;
       if (list < lists.length && this.#isOver(turn, bounds.timeMaxMs)) return pause();
     }

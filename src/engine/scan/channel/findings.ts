@@ -2,10 +2,11 @@
 import { sharedCopyOf } from '../../../core/copy-bytes.js';
 import type { BatchReply } from '../../../api/channel.js';
 import { decodeFromThread, packedForThread } from '../../../api/msgpack.js';
+import { offsetsOf } from '../pages/page.js';
 import type { ScanSpec } from '../plan/spec.js';
 import { addLeftOutFilters, type LeftOutRecord } from '../sparse-slice.js';
 import type { BatchProgress } from './task.js';
-import type { SliceReply } from '../task.js';
+import type { ScanState, SliceReply } from '../task.js';
 
 /** The estimated bytes in a reply of one offset, and of an entry in `matches` or `left_out` beside its ids. */
 const OFFSET_BYTES = 8;
@@ -39,6 +40,13 @@ export class Findings {
       this.#found.left_out.push(record);
       this.replyBytes += (record.ids ?? []).reduce((sum, id) => sum + id.length, ENTRY_BYTES);
     }
+  }
+
+  /** Takes the matches on the open pages, and returns the state without those pages. Carrying one to the next slice is slow. */
+  takeOpenPages(spec: ScanSpec, state: ScanState): ScanState {
+    for (const page of state.pages) this.#addMatches(spec, page.filter, offsetsOf(page));
+    this.#isSplit ||= state.pages.length > 0;
+    return { ...state, pages: [] };
   }
 
   /** Returns the findings for the task that goes on with the batch. */

@@ -77,7 +77,7 @@ export class OpenPage {
   readonly runs: CountedRun[];
   /** The records that were dropped as `too_large`, if any. */
   tooLargeOffsets: number[] | undefined;
-  /** Only for `offsets`, in place of `recordIndex`. A sparse reply takes this array as it is. */
+  /** Only for `offsets`, if the page began in this slice, in place of `recordIndex`. A sparse reply takes it as it is. */
   private readonly listedOffsets: number[] | undefined;
   /** Two cells per record: its offset, and where it starts in `bytes`. */
   private recordIndex: Float64Array<ArrayBuffer>;
@@ -102,7 +102,7 @@ export class OpenPage {
     this.runs = state?.runs ?? [];
     this.tooLargeOffsets = state?.tooLargeOffsets;
     this.recordIndex = state?.places ?? NO_CELLS;
-    if (form === 'offsets') this.listedOffsets = state === null ? [] : Array.from(state.places);
+    if (form === 'offsets' && state === null) this.listedOffsets = [];
     this.batch = state?.batch;
     this.faults = state?.unevaluated?.cells ?? null;
     this.faultCount = state?.unevaluated?.count ?? 0;
@@ -145,10 +145,7 @@ export class OpenPage {
 
   /** The offsets of all delivered records. */
   offsets(): number[] {
-    if (this.listedOffsets !== undefined) return this.listedOffsets;
-    const offsets: number[] = [];
-    for (let at = 0; at < this.recordCount; at += 1) offsets.push(this.offset(at));
-    return offsets;
+    return this.listedOffsets ?? offsetsOf({ places: this.recordIndex, recordCount: this.recordCount });
   }
 
   /** Returns where record `at` starts in `bytes`. For `at = recordCount`, returns where the last record ends. */
@@ -160,7 +157,9 @@ export class OpenPage {
   /** Returns the state for the next slice. The buffers go with it, so don't use the page afterwards. */
   save(filter: number): OpenPageState {
     const { bytes, bytesUsed, recordCount, recordIndex, listedOffsets, batch, faults, runs, tooLargeOffsets } = this;
-    const places = listedOffsets === undefined && recordCount > 0 ? recordIndex : new Float64Array(listedOffsets ?? []);
+    const isIndexed = listedOffsets === undefined && recordCount > 0;
+    const places = isIndexed ? recordIndex : new Float64Array(recordCount * RECORD_INDEX_CELLS);
+    listedOffsets?.forEach((offset, at) => (places[at * RECORD_INDEX_CELLS] = offset));
     const unevaluated = faults === null ? null : { cells: faults, count: this.faultCount };
     const rare = { ...(runs.length > 0 && { runs }), ...(tooLargeOffsets && { tooLargeOffsets }) };
     return { filter, bytes, bytesUsed, recordCount, places, batch, unevaluated, ...rare };
@@ -276,6 +275,12 @@ export class OpenPage {
     copyToPage(buffer, 0, written, this.buffer, 0);
     buffers.give(buffer);
   }
+}
+
+export function offsetsOf({ places, recordCount }: Pick<OpenPageState, 'places' | 'recordCount'>): number[] {
+  const offsets: number[] = [];
+  for (let at = 0; at < recordCount; at += 1) offsets.push(places[at * RECORD_INDEX_CELLS]!);
+  return offsets;
 }
 
 function timestampUsOf({ timestampHigh, timestampLow }: Frame): number {
