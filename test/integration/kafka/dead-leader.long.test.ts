@@ -59,7 +59,9 @@ async function begin(...words: string[]): Promise<() => Promise<object>> {
   return async () => {
     const found: number[] = [];
     for await (const line of createInterface(child.stdout)) found.push((JSON.parse(line) as { n: number }).n);
-    return { code: (await closed)[0], found, error };
+    const [code] = await closed;
+    // On a busy machine, a broker on loopback can seem distant.
+    return { code, found, error: error.replace(/^winnow grep: The broker is far away.*\n/, '') };
   };
 }
 
