@@ -31,6 +31,12 @@ it.each(COMMANDS)('$words.0 gives its usual answer if it takes a minute', async 
   expect(await runLate(words, 60)).toMatchObject({ code, out: expect.stringContaining('to the end') });
 });
 
-it.each(COMMANDS)("$words.0 doesn't answer that there is nothing if its time runs out", async ({ words }) => {
-  expect(await runLate(words, 600)).toMatchObject({ code: 2, error: expect.stringContaining('the time ran out') });
+it.each(COMMANDS)("$words.0 doesn't answer that there is nothing if its time runs out", async ({ words, code }) => {
+  const ended = await runLate(words, 600);
+  // Only this thread's clock jumps, so a worker may read the whole file before it is told to stop.
+  expect(ended).toMatchObject(
+    ended.out.includes('examined 2')
+      ? { code, error: '' }
+      : { code: 2, error: expect.stringContaining('the time ran out') },
+  );
 });
