@@ -1,4 +1,5 @@
 /** `bench:inline --channels`: channels and sparse scans beside the last release, cel-go and event-ruler. */
+import { CHANNEL_FILTERS_MAX } from '../../../src/core/limits/channel-limits.js';
 import { hasJdk, hasMaven } from '../../../test/support/installed.js';
 import { medianOf, printHead, printRow, rangeOf, ratiosOf } from '../../views/table.js';
 import { createMessages, FILTER_KINDS, type FilterKind } from './filter-kinds.js';
@@ -84,7 +85,8 @@ async function compareKinds(run: ChannelRun, kinds: readonly FilterKind[]): Prom
 async function compareFilterCounts(run: ChannelRun): Promise<void> {
   const kind = FILTER_KINDS[0]!;
   const open = async (filters: number, records: number, joins: boolean): Promise<Matcher> => {
-    const { batch } = createBatch(kind, filters, records, joins ? 1 : 4, FILTERS);
+    // Leave room for the filter that joins.
+    const { batch } = createBatch(kind, Math.min(filters, CHANNEL_FILTERS_MAX - 1), records, joins ? 1 : 4, FILTERS);
     const channel = await matchOnChannel(`${filters} filters`, await run.own.start({}), batch);
     let next = filters;
     const match: Matcher['match'] = async (passes) => {
