@@ -33,6 +33,9 @@ export interface Cost {
 /** A matcher's turn lasts about this long, because a virtual machine's speed changes from second to second. */
 const TURN_MS = 150;
 
+/** Until then, the compilers of V8 and Java take a large part of the CPU time. */
+const WARM_UP_ROUNDS = 5;
+
 const entriesOf = ({ filters }: Batch): object[] =>
   filters.map((text, at) => ({ id: `f${at}`, dialect: 'cel', filter_text: text }));
 const recordsOf = ({ messages }: Batch): object[] => messages.map((text, offset) => ({ offset, payload_text: text }));
@@ -117,7 +120,7 @@ export async function matchOnChannel(
   };
 }
 
-/** Returns the costs by matcher and round, after two rounds of warm-up. Throws unless all find `expected`. */
+/** Returns the costs by matcher and round, after a warm-up unless a round has one turn. Throws unless all find `expected`. */
 export async function timeMatchers(
   matchers: readonly Matcher[],
   expected: readonly Matches[],
@@ -127,7 +130,7 @@ export async function timeMatchers(
   if (expected.length === 0) throw new Error('Nothing matches, so an empty reply would pass.');
   const [checksum, sides] = [checksumOf(expected), matchers.map((matcher) => ({ matcher, passes: 1 }))];
   const costs = matchers.map((): Cost[] => []);
-  for (let round = -2; round < rounds; round++) {
+  for (let round = turns > 1 ? -WARM_UP_ROUNDS : 0; round < rounds; round++) {
     const before = matchers.map(({ pid }) => usageOf(pid)!);
     const passes = await inTurns(sides, turns, async (side) => {
       const [{ matcher, passes: count }, startedAtMs] = [side, performance.now()];

@@ -20,7 +20,15 @@
  */
 import { OVERHEAD_PER_RECORD } from '../../core/limits/page-limits.js';
 import type { FrameTable } from '../../core/kernel.js';
-import { FAULT, type Outcome, REASON_NAMES, reasonOf, TOO_LARGE, verdictOf } from '../../core/record/verdict.js';
+import {
+  FAULT,
+  type Outcome,
+  REASON_NAMES,
+  reasonOf,
+  SELECTED,
+  TOO_LARGE,
+  verdictOf,
+} from '../../core/record/verdict.js';
 import type { Frame } from '../segment/frame.js';
 import type { ChunkWanted } from '../source/log-chunk.js';
 import type { CompiledFilterEntry } from './compile/compile.js';
@@ -182,10 +190,18 @@ export class ActiveFilters {
 
   /** Hands a match or a fault on the current record to the filter's pager. */
   take(filter: number, outcome: Outcome, bytes: Uint8Array, frame: Frame, location: FrameLocation): Taken {
+    const { spec, sparse, counters } = this.context;
+    if (spec.listsMatches === true && verdictOf(outcome) === SELECTED) {
+      // PERF: a row and a page would cost more than finding the match. The filter's row counts it as rejected.
+      sparse!.noteMatch(filter, frame.offset);
+      counters.matched += 1;
+      counters.rejected -= 1;
+      return 'taken';
+    }
     // A page names the records that were too large.
     const needsNoPage = reasonOf(outcome) !== TOO_LARGE && alwaysDrops(this.entries[filter]!, outcome);
     if (needsNoPage && this.leaveOutTogether(filter, outcome)) {
-      this.context.sparse?.noteLeftOut(filter, frame.offset, reasonOf(outcome));
+      sparse?.noteLeftOut(filter, frame.offset, reasonOf(outcome));
       return 'taken';
     }
     const state = this.ownState(filter);

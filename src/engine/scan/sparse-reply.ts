@@ -20,9 +20,17 @@ export class SparseReply {
   /** By reason: the newest entry of `#leftOut`. */
   readonly #newestLeftOut: (LeftOutRecord | undefined)[] = [];
   #others: OtherFiltersEnd | undefined;
+  #matches: Map<number, number[]> | undefined;
 
   constructor(spec: ScanSpec) {
     this.#spec = spec;
+  }
+
+  /** For a spec with `listsMatches`. */
+  noteMatch(filter: number, offset: number): void {
+    const offsets = (this.#matches ??= new Map()).get(filter);
+    if (offsets === undefined) this.#matches.set(filter, [offset]);
+    else offsets.push(offset);
   }
 
   /** Notes that a filter has left out the record at `offset` for a reason other than not matching, such as a fault. */
@@ -72,6 +80,7 @@ export class SparseReply {
 
   /** `refused` is given by the first slice. */
   result(refused: readonly RefusedFilter[] | undefined): SparseSlice {
-    return { leftOut: this.#leftOut, ...(refused && { refused }), ...(this.#others && { others: this.#others }) };
+    const [leftOut, matches, others] = [this.#leftOut, this.#matches, this.#others];
+    return { leftOut, ...(matches && { matches }), ...(refused && { refused }), ...(others && { others }) };
   }
 }

@@ -32,6 +32,8 @@ export interface OtherFiltersEnd extends Omit<OtherFilters, 'matches'> {
 export interface SparseSlice {
   /** In the order of their offsets. */
   readonly leftOut: readonly LeftOutRecord[];
+  /** Only with `listsMatches`: the slice's offsets, by the index of the filter. */
+  readonly matches?: ReadonlyMap<number, number[]>;
   /** Set only by the first slice. */
   readonly refused?: readonly RefusedFilter[];
   /** Set only by the slice that reaches the end of the records. */

@@ -14,7 +14,7 @@ import { IncomingMessage } from 'node:http';
 import type { Readable } from 'node:stream';
 import { copyBytes } from '../../core/copy-bytes.js';
 import { Refusal, type Problem } from '../../core/error-codes.js';
-import { freeBytes } from '../../core/free-bytes.js';
+import { FREED_CHUNK_BYTES_MIN, freeBytes } from '../../core/free-bytes.js';
 import { SMALL_BODY_BYTES_MAX } from '../../core/limits/service-limits.js';
 import type { BodyMemory } from '../run/body-memory.js';
 import { JSON_TYPE, MSGPACK_TYPE } from './accept.js';
@@ -25,9 +25,6 @@ import { unsupportedMediaType } from './problem-reply.js';
 import type { RequestTrace } from './trace.js';
 import type { Runner } from '../run/runner.js';
 import { bytesIn } from '../../engine/body/segment-room.js';
-
-/** Smaller chunks are cheaper to leave to the garbage collector. */
-const FREED_CHUNK_BYTES_MIN = 8 * 1024;
 
 /** The share of `http.request_timeout` for which a request may wait for body memory. The rest is for the upload. */
 const MEMORY_WAIT_SHARE = 1 / 2;

@@ -10,6 +10,7 @@
 import type { Socket } from 'node:net';
 import { type WebSocket, WebSocketServer } from 'ws';
 import { Refusal, refuse } from '../../core/error-codes.js';
+import { FREED_CHUNK_BYTES_MIN, freeBytes } from '../../core/free-bytes.js';
 import { UNCOUNTED_CHANNEL_BYTES } from '../../core/limits/channel-limits.js';
 import { MSGPACK_BODY_BYTES_MAX } from '../../core/limits/service-limits.js';
 import type { BatchesReply } from '../../engine/scan/channel/task.js';
@@ -65,6 +66,9 @@ export class ChannelSocket implements ChannelPeer {
   /** The message that is still arriving: about how many of its bytes are read, and how many may be. */
   #partialBytes = 0;
   #allowedBytes = UNCOUNTED_CHANNEL_BYTES;
+  /** The chunks that hold only a part of that message, and whether the current chunk holds anything else. */
+  #innerChunks: Buffer[] = [];
+  #isChunkShared = false;
   #budget: BodyBudget | undefined;
   #isReserving = false;
   /** The time for which nothing has arrived, a large message has been arriving, and no reply has left. */
@@ -156,7 +160,10 @@ export class ChannelSocket implements ChannelPeer {
       this.#countFilters(0);
       metrics.countChannels(-1, 0);
     });
-    const skipControl = ({ length }: Buffer): void => void (this.#partialBytes -= length + CONTROL_HEAD_BYTES);
+    const skipControl = ({ length }: Buffer): void => {
+      this.#partialBytes -= length + CONTROL_HEAD_BYTES;
+      this.#isChunkShared = true;
+    };
     webSocket.on('message', (bytes: Buffer, isBinary) => this.#receive(bytes, isBinary));
     webSocket.on('ping', skipControl).on('pong', skipControl);
     // The library has closed the connection already, with the code for the caller's mistake.
@@ -166,7 +173,7 @@ export class ChannelSocket implements ChannelPeer {
       this.#closing.abort();
     });
     // This listener comes after the library's, which has passed on the chunk's messages by then.
-    this.#socket.on('data', ({ length }) => this.#countChunk(length)).on('drain', () => this.#channel.advance());
+    this.#socket.on('data', (chunk: Buffer) => this.#countChunk(chunk)).on('drain', () => this.#channel.advance());
     if (stopped.aborted) shutDown();
   }
 
@@ -181,13 +188,18 @@ export class ChannelSocket implements ChannelPeer {
     // The rest of this chunk stays uncounted.
     this.#partialBytes = -Infinity;
     this.#partialMs = 0;
+    this.#isChunkShared = true;
+    // PERF: the library has copied these chunks into the message. Freeing them now avoids garbage collections.
+    for (const chunk of this.#innerChunks.splice(0)) if (chunk.buffer !== bytes.buffer) freeBytes(chunk);
     this.#channel.receive(bytes, isMsgpack, budget);
   }
 
-  #countChunk(bytes: number): void {
+  #countChunk(chunk: Buffer): void {
     if (this.#closing.signal.aborted) return;
+    if (!this.#isChunkShared && chunk.length >= FREED_CHUNK_BYTES_MIN) this.#innerChunks.push(chunk);
+    this.#isChunkShared = false;
     this.#silentMs = 0;
-    this.#partialBytes = Math.max(this.#partialBytes + bytes, 0);
+    this.#partialBytes = Math.max(this.#partialBytes + chunk.length, 0);
     if (this.#partialBytes > this.#allowedBytes && !this.#isReserving)
       this.#reserve().catch((thrown: unknown) => this.onFault(thrown));
     this.updateFlow();

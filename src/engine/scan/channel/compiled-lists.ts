@@ -123,7 +123,8 @@ export class CompiledLists {
     const linked = yield* compiler.link(key, entries, schemas);
     cost.counters.programsLinked += 1;
     const isRemoved = (filter: number): boolean => list.removals > 0 && packed.isRemoved(filter, list.removals);
-    const spec = { ...sent, filters, filtersKey: key, start: START, isRemoved };
+    const listsMatches = entries.every(({ table, rewriter }) => table === undefined && rewriter === undefined);
+    const spec = { ...sent, filters, filtersKey: key, start: START, isRemoved, listsMatches };
     const list: CompiledList = { packed, scan: { spec, schemas, entries, ...linked }, removals: 0, isExpiring: false };
     this.#lists.set(key, list);
     compiler.pinned.set(key, list.scan);

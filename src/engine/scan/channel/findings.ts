@@ -29,12 +29,13 @@ export class Findings {
   }
 
   /** Throws if a filter hasn't judged all of the slice's records, so that a cut-off scan never looks like no match. */
-  addSlice(spec: ScanSpec, { pages, sparse, damage }: SliceReply): void {
-    const { leftOut, refused = [], others } = sparse!;
+  addSlice(spec: ScanSpec, { pages, sparse, damage, done }: SliceReply): void {
+    const { leftOut, matches, refused = [], others } = sparse!;
     if (damage !== undefined || refused.length > 0 || pages.some(({ stop }) => !PAGE_STOPS.includes(stop)))
       throw new Error('a filter of a channel has stopped');
     for (const { filter, plain } of pages) this.#addMatches(spec, filter, plain!.offsets as number[]);
-    this.#isSplit ||= pages.length > 0;
+    matches?.forEach((offsets, filter) => this.#addMatches(spec, filter, offsets));
+    this.#isSplit ||= pages.length > 0 || !done || (matches !== undefined && others!.matches.length > 0);
     for (const { filter, offsets } of others?.matches ?? []) this.#addMatches(spec, filter, offsets!);
     for (const record of leftOut) {
       this.#found.left_out.push(record);
@@ -45,7 +46,6 @@ export class Findings {
   /** Takes the matches on the open pages, and returns the state without those pages. Carrying one to the next slice is slow. */
   takeOpenPages(spec: ScanSpec, state: ScanState): ScanState {
     for (const page of state.pages) this.#addMatches(spec, page.filter, offsetsOf(page));
-    this.#isSplit ||= state.pages.length > 0;
     return { ...state, pages: [] };
   }
 
@@ -67,7 +67,9 @@ export class Findings {
     return {
       matches: [...byId].map(([id, pieces]) => ({
         id,
-        offsets: ([] as number[]).concat(...pieces.map(({ offsets }) => offsets)),
+        // Records that a policy passes come from pages, and so out of order.
+        offsets:
+          pieces.length === 1 ? pieces[0]!.offsets : pieces.flatMap(({ offsets }) => offsets).sort((a, b) => a - b),
       })),
       left_out: mergeLeftOut(parts.flatMap((part) => part.left_out)),
     };

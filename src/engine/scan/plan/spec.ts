@@ -234,6 +234,8 @@ export interface ScanSpec extends FilterSetSpec {
   readonly isSparse?: true;
   /** Only in a worker, for a channel: true for a filter that the caller has removed. The reply must not mention it. */
   readonly isRemoved?: (filter: number) => boolean;
+  /** Only in a worker, for a channel whose filters rewrite no record: each slice reports its matches, without pages. */
+  readonly listsMatches?: boolean;
   readonly diagnostic: boolean;
   /** True if the caller may read these records only through its groups (`scan/compile/restricted-scan.ts`). */
   readonly isRestricted?: boolean;

@@ -10,7 +10,12 @@
  * - The main thread never parses a batch or its reply.
  */
 import { type Problem, Refusal, refuse } from '../../../core/error-codes.js';
-import { CHANNEL_FILTERS_MAX, UNANSWERED_MESSAGES_MAX } from '../../../core/limits/channel-limits.js';
+import { freeBytes } from '../../../core/free-bytes.js';
+import {
+  CHANNEL_FILTERS_MAX,
+  UNCOUNTED_CHANNEL_BYTES,
+  UNANSWERED_MESSAGES_MAX,
+} from '../../../core/limits/channel-limits.js';
 import { SCHEMAS_BYTES_MAX, SCHEMAS_PER_SCAN_MAX } from '../../../core/limits/limits.js';
 import { looksLikeBatch } from '../../../engine/body/batch.js';
 import { LIST_CLOSED, LIST_REPLACED, type PackedList } from '../../../engine/scan/channel/plan-list.js';
@@ -233,6 +238,8 @@ export class Channel {
     this.#countMessage(message, -1);
     this.#memory.heldBytes += reply.length;
     message.budget?.release();
+    // PERF: otherwise the main thread spends half its time collecting large messages.
+    if (message.bytes.length > UNCOUNTED_CHANNEL_BYTES) freeBytes(message.bytes);
     message.bytes = NO_BYTES;
     message.reply = reply;
   }
