@@ -91,6 +91,12 @@ it('four loops can each mention a long text as often as a condition may', () => 
   expect(agreedVerdict(filter, { payload })).toBe('rejected');
 });
 
+it('four loops can each read 39,000 IPv4 addresses, which a condition may', () => {
+  const payload = JSON.stringify({ hosts: Array(39_000).fill('10.0.0.1') });
+  const filter = Array(4).fill('hosts.exists(h, ip(h) == "10.0.0.2")').join(' || ');
+  expect(agreedVerdict(filter, { payload })).toBe('rejected');
+});
+
 describe('both evaluators charge alike', () => {
   it.each([
     'big * big > 0',
