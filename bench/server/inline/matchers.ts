@@ -33,7 +33,7 @@ export interface Cost {
 /** A matcher's turn lasts about this long, because a virtual machine's speed changes from second to second. */
 const TURN_MS = 150;
 
-/** Until then, the compilers of V8 and Java take a large part of the CPU time. */
+/** In these rounds, the JIT compilers of V8 and Java still take much CPU time. A smoke run, with one turn, has none. */
 const WARM_UP_ROUNDS = 5;
 
 const entriesOf = ({ filters }: Batch): object[] =>
@@ -120,7 +120,7 @@ export async function matchOnChannel(
   };
 }
 
-/** Returns the costs by matcher and round, after a warm-up unless a round has one turn. Throws unless all find `expected`. */
+/** Returns the costs by matcher and round. Throws unless every matcher finds `expected`. */
 export async function timeMatchers(
   matchers: readonly Matcher[],
   expected: readonly Matches[],

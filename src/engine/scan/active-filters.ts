@@ -188,11 +188,12 @@ export class ActiveFilters {
     return last;
   }
 
-  /** Hands a match or a fault on the current record to the filter's pager. */
+  /** Hands a match or a fault on the current record to the filter's pager, or to the sparse reply if it needs no page. */
   take(filter: number, outcome: Outcome, bytes: Uint8Array, frame: Frame, location: FrameLocation): Taken {
     const { spec, sparse, counters } = this.context;
     if (spec.listsMatches === true && verdictOf(outcome) === SELECTED) {
-      // PERF: a row and a page would cost more than finding the match. The filter's row counts it as rejected.
+      // PERF: an own row and a page would cost more than finding the match. The filter's row will count this record as
+      // rejected. A channel reports no row's counts, so only the metrics need correcting.
       sparse!.noteMatch(filter, frame.offset);
       counters.matched += 1;
       counters.rejected -= 1;

@@ -66,8 +66,9 @@ export class ChannelSocket implements ChannelPeer {
   /** The message that is still arriving: about how many of its bytes are read, and how many may be. */
   #partialBytes = 0;
   #allowedBytes = UNCOUNTED_CHANNEL_BYTES;
-  /** The chunks that hold only a part of that message, and whether the current chunk holds anything else. */
-  #innerChunks: Buffer[] = [];
+  /** The socket's chunks that can be freed once the arriving message is complete. */
+  readonly #innerChunks: Buffer[] = [];
+  /** True if a message, ping or pong has ended in the current chunk. Its bytes may point into that chunk. */
   #isChunkShared = false;
   #budget: BodyBudget | undefined;
   #isReserving = false;

@@ -21,7 +21,7 @@ const RANGE = networkIn('range', `It takes ${ADDRESS_RULE}, then a slash and a p
 /** The cost of the functions that have an optimized implementation in `fast-bodies.ts`. */
 const FAST_COST: Cost = { work: 64, score: 60, growth: 1 };
 const SURCHARGE = 768;
-/** `ip` reads IPv4 in 0.3 µs, so it is charged this much less than half of its work. */
+/** `ip` has a fast body for IPv4, so such a call is charged this much less than half of its work. */
 const IPV4_REBATE = 192;
 /** `growth` is 2 because the canonical text can be longer: `1::2:3:4:5:6:7` becomes `1:0:2:3:4:5:6:7`. */
 const COST: Cost = { work: 768, surcharge: SURCHARGE, score: 250, growth: 2 };
@@ -72,7 +72,6 @@ export const IP_FUNCTIONS: readonly CelFunction[] = [
     cost: { ...COST, surcharge: -IPV4_REBATE },
     overloads: [
       overload([ADDRESS], 'a string', (address) => {
-        // IPv4 has a fast body.
         if (address.family !== 4) addSurcharge(SURCHARGE + IPV4_REBATE);
         return address.format('address');
       }),

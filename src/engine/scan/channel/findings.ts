@@ -35,8 +35,9 @@ export class Findings {
       throw new Error('a filter of a channel has stopped');
     for (const { filter, plain } of pages) this.#addMatches(spec, filter, plain!.offsets as number[]);
     matches?.forEach((offsets, filter) => this.#addMatches(spec, filter, offsets));
-    this.#isSplit ||= pages.length > 0 || !done || (matches !== undefined && others!.matches.length > 0);
-    for (const { filter, offsets } of others?.matches ?? []) this.#addMatches(spec, filter, offsets!);
+    const ofOthers = others?.matches ?? [];
+    this.#isSplit ||= pages.length > 0 || !done || (matches !== undefined && ofOthers.length > 0);
+    for (const { filter, offsets } of ofOthers) this.#addMatches(spec, filter, offsets!);
     for (const record of leftOut) {
       this.#found.left_out.push(record);
       this.replyBytes += (record.ids ?? []).reduce((sum, id) => sum + id.length, ENTRY_BYTES);
@@ -67,7 +68,7 @@ export class Findings {
     return {
       matches: [...byId].map(([id, pieces]) => ({
         id,
-        // Records that a policy passes come from pages, and so out of order.
+        // With `fault_policy: pass`, a filter's faulty records come in pages, apart from its matches. So sort them in.
         offsets:
           pieces.length === 1 ? pieces[0]!.offsets : pieces.flatMap(({ offsets }) => offsets).sort((a, b) => a - b),
       })),
