@@ -56,6 +56,13 @@ const CONTROL_HEAD_BYTES = 6;
 /** Returns why the channel must be closed, if the caller's rights have ended or changed. */
 export type AccessCheck = () => 'revoked' | 'renewed' | undefined;
 
+/** Node's native handle of a socket. With TLS, `_parent` is that of the TCP connection. */
+interface SocketHandle {
+  readonly bytesWritten: number;
+  readonly writeQueueSize: number;
+  readonly _parent?: SocketHandle;
+}
+
 export class ChannelSocket implements ChannelPeer {
   readonly #call: RouteCall;
   readonly #socket: Socket;
@@ -72,12 +79,14 @@ export class ChannelSocket implements ChannelPeer {
   #isChunkShared = false;
   #budget: BodyBudget | undefined;
   #isReserving = false;
-  /** The time for which nothing has arrived, a large message has been arriving, and no reply has left. */
+  /** The time for which the caller has shown no sign of life, a message has been arriving, and no reply has left. */
   #silentMs = 0;
   #partialMs = 0;
   #unreadMs = 0;
   #sincePingMs = 0;
+  /** At the last check: the bytes that the kernel had taken, and whether more were waiting for it. */
   #flushedBytes = 0;
+  #hadUnsent = false;
   #countedFilters = 0;
 
   /** Closing the channel aborts `closing`. */
@@ -224,11 +233,14 @@ export class ChannelSocket implements ChannelPeer {
     if (this.#closeIfForbidden()) return;
     if (tls?.isStale(this.#socket) === true) return this.#close('renewed');
     const readingMs = this.#webSocket.isPaused ? 0 : CHECK_MS;
-    const flushedBytes = this.#socket.bytesWritten - this.unsentBytes;
-    this.#silentMs += readingMs;
-    if (this.#budget !== undefined) this.#partialMs += readingMs;
-    this.#unreadMs = this.unsentBytes > 0 && flushedBytes === this.#flushedBytes ? this.#unreadMs + CHECK_MS : 0;
+    const flushedBytes = flushedBytesOf(this.#socket);
+    const hasFlushed = flushedBytes !== this.#flushedBytes;
+    // A caller that is reading a backlog is alive. It can't answer a ping that waits behind that backlog.
+    this.#silentMs = hasFlushed && this.#hadUnsent ? 0 : this.#silentMs + readingMs;
+    this.#partialMs = this.#partialBytes > 0 ? this.#partialMs + readingMs : 0;
+    this.#unreadMs = this.unsentBytes > 0 && !hasFlushed ? this.#unreadMs + CHECK_MS : 0;
     this.#flushedBytes = flushedBytes;
+    this.#hadUnsent = this.unsentBytes > 0;
     if (this.#silentMs > SILENT_MS_MAX) return this.#close('silent');
     if (this.#partialMs - CHECK_MS > config.http.request_timeout) return this.#close('slowMessage');
     if (this.#unreadMs - CHECK_MS > config.http.reply_timeout) return this.#close('unread');
@@ -260,4 +272,14 @@ export class ChannelSocket implements ChannelPeer {
     this.#webSocket.resume();
     this.#webSocket.close(code, reason);
   }
+}
+
+/**
+ * Returns how many bytes the kernel has taken from the socket. The public counters move only when a whole write is done,
+ * so with them a caller that slowly reads a large reply would seem to read nothing.
+ */
+function flushedBytesOf(socket: Socket): number {
+  const handle = Reflect.get(socket, '_handle') as SocketHandle | null;
+  const tcp = handle?.['_parent'] ?? handle;
+  return tcp === null ? 0 : tcp.bytesWritten - tcp.writeQueueSize;
 }
