@@ -17,6 +17,7 @@ import { type BodyTask, readJsonBody } from '../../engine/body/body.js';
 import type { FilterListRange } from '../../api/filter-list-range.js';
 import { readJsonFast } from '../../engine/body/json-body.js';
 import { readMsgpackInPlace } from '../../engine/body/msgpack-body.js';
+import { looksLikeOtherEncoding } from '../../engine/body/other-encoding.js';
 import { bytesIn, SegmentArena } from '../../engine/body/segment-room.js';
 import { JSON_TYPE, MSGPACK_TYPE } from './accept.js';
 import type { KnownFilters } from './known-filters.js';
@@ -33,12 +34,8 @@ const BYTES_NAME = Buffer.from('"bytes"');
 /** Look for `"records": [{`, since "records" is also a value of `reply`, and generated clients send an empty list. */
 const LIST_NAME = Buffer.from('"records"');
 const LIST_START = /^"records"\s*:\s*\[\s*\{/;
+const LIST_START_BYTES = 64;
 const LIST_GUESSES_MAX = 4;
-
-/** How a body begins, read as Latin-1: with an object, or with a map whose first key is a short text. */
-const JSON_START = /^\s*\{\s*["}]/;
-const MSGPACK_START = /^(?:[\x81-\x8f]|\xde..|\xdf....)[\xa1-\xbf]/s;
-const START_BYTES = 64;
 
 /** With `knownFilters`, a list of filters that the caller has sent before isn't parsed, or counted in the size. */
 export async function decodeBody(
@@ -78,9 +75,8 @@ export async function decodeBody(
   }
 }
 
-/** Refuses a body in the other encoding, whose syntax error wouldn't point at the cause. */
 function checkType(bytes: Buffer, isMsgpack: boolean): void {
-  if (!(isMsgpack ? JSON_START : MSGPACK_START).test(bytes.toString('latin1', 0, START_BYTES))) return;
+  if (!looksLikeOtherEncoding(bytes, isMsgpack)) return;
   const [given, found, right] = isMsgpack
     ? [MSGPACK_TYPE, 'JSON', JSON_TYPE]
     : [JSON_TYPE, 'MessagePack', MSGPACK_TYPE];
@@ -104,7 +100,7 @@ function seemsJsonList(bytes: Buffer): boolean {
   for (let guess = 0, at = -1; guess < LIST_GUESSES_MAX; guess += 1) {
     at = start.indexOf(LIST_NAME, at + 1);
     if (at < 0) break;
-    if (LIST_START.test(bytes.toString('latin1', at, at + START_BYTES))) return true;
+    if (LIST_START.test(bytes.toString('latin1', at, at + LIST_START_BYTES))) return true;
   }
   return false;
 }

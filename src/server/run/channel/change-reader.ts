@@ -8,8 +8,9 @@
 import { sharedCopyOf } from '../../../core/copy-bytes.js';
 import { type Problem, Refusal, refuse } from '../../../core/error-codes.js';
 import { SMALL_BODY_BYTES_MAX } from '../../../core/limits/service-limits.js';
-import { refuseMembers } from '../../../engine/body/batch.js';
+import { checkOneMember } from '../../../engine/body/batch.js';
 import { type BodyTask, runBodyTask } from '../../../engine/body/body.js';
+import { looksLikeOtherEncoding } from '../../../engine/body/other-encoding.js';
 import type { ChannelFilter, Join, JoinResult } from '../../../engine/scan/channel/task.js';
 import { checkNameBytes, FILTER_ID_BYTES_MAX, refuseWithoutCatalog } from '../../../engine/scan/plan/plan-entries.js';
 import { namedSchemaIds, namedSchemaStream, planFilterText } from '../../../engine/scan/plan/plan-filter.js';
@@ -40,6 +41,12 @@ export interface ChangeMessage {
 
 const FIELD = '/add';
 
+const JSON_AS_BINARY =
+  'The message looks like JSON, but it is a binary message, which must be MessagePack. Send JSON as a text message: ' +
+  'give your WebSocket library a string, not bytes.';
+const MSGPACK_AS_TEXT =
+  'The message looks like MessagePack, but it is a text message, which must be JSON. Send MessagePack as a binary message.';
+
 export class ChangeReader {
   /** The schemas that the channel's records may refer to. Undefined if they may refer to any. */
   ownSchemas: OwnSchemas | undefined;
@@ -58,9 +65,9 @@ export class ChangeReader {
     for (const message of messages) {
       let isOfFilter = false;
       try {
-        const members = checked(ChannelMessageSchema, await this.#parse(message));
-        const { add, remove } = members;
-        if (Object.keys(members).length !== 1) refuseMembers();
+        const members = await this.#parse(message);
+        checkOneMember(members);
+        const { add, remove } = checked(ChannelMessageSchema, members);
         if (add === undefined) {
           message.change = remove === undefined ? 'batch' : { remove };
           continue;
@@ -82,6 +89,8 @@ export class ChangeReader {
   }
 
   #parse({ bytes, isMsgpack }: ChangeMessage): unknown {
+    if (looksLikeOtherEncoding(bytes, isMsgpack))
+      refuse('invalid_request', isMsgpack ? JSON_AS_BINARY : MSGPACK_AS_TEXT, { position: 0 });
     const task: BodyTask = { kind: 'body', bytes, isMsgpack };
     if (bytes.length <= SMALL_BODY_BYTES_MAX) return runBodyTask(task);
     const shared = { ...task, bytes: new Uint8Array(sharedCopyOf(bytes)) };

@@ -101,6 +101,33 @@ describe.each(['json', 'msgpack'] as const)('in %s', (encoding) => {
     expect(refusal.problem.field ?? '').toBe(field ?? '');
     expect(matchesOf(after)).toEqual({ a: [0] });
   });
+
+  it.each<[object, string]>([
+    [{ records: [], id: 5 }, "It can't have /id."],
+    [{ id: 5, ...batch({}) }, "It can't have /id."],
+    [{ ...add('a', 'true'), 'a/b': 5 }, "It can't have /a~1b."],
+    [{ record: [] }, "It can't have /record."],
+    [{ records: [], remove: 'a' }, 'This one has `records` and `remove`.'],
+    [{ add: null, remove: 'a' }, 'This one has `add` and `remove`.'],
+    [[batch({})], ''],
+    [{}, ''],
+  ])('%j is told that a message has exactly one member', async (message, more) => {
+    const { problem } = await (await openChannel(service)).send(message, encoding);
+    const rule = 'A message must be an object with exactly one member: `add`, `remove` or `records`.';
+    expect(problem.detail).toBe(`${rule} ${more}`.trim());
+  });
+
+  it('a message in the other encoding is told so, whatever its kind and size', async () => {
+    const channel = await openChannel(service);
+    const isBinary = encoding === 'msgpack';
+    for (const message of [add('a', 'true'), { remove: 'a' }, batch({}), batch('x'.repeat(200_000))]) {
+      const bytes = isBinary ? Buffer.from(JSON.stringify(message, null, 2)) : encodeMsgpack(message);
+      const { problem } = await channel.send(bytes, encoding);
+      expect(problem.detail).toContain(
+        isBinary ? 'Send JSON as a text message' : 'Send MessagePack as a binary message',
+      );
+    }
+  });
 });
 
 it('bytes that are no JSON or MessagePack are refused, and the channel stays open', async () => {
