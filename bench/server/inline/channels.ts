@@ -26,6 +26,44 @@ const FILTERS = 1000;
 const RECORDS = 1000;
 const LOW_SCORE: FilterKind = { name: 'ten records', cel: () => 'score < 50', matches: (_, { score }) => score < 50 };
 
+const JOINS_PER_BATCH = 100;
+
+interface Changes {
+  /** Adds a filter that the channel has never had. */
+  join(): Promise<unknown>;
+  /** Removes the filter that has joined so many joins ago, if there is one. */
+  leave(age: number): Promise<unknown>;
+}
+
+interface CountLoad {
+  readonly name: string;
+  readonly records: number;
+  /** In one pass. The cost is given for each join, or for each record if there are no joins. */
+  readonly joins: number;
+  pass?(changes: Changes, channel: Matcher): ReturnType<Matcher['match']>;
+}
+
+const COUNT_LOADS: readonly CountLoad[] = [
+  { name: 'A record', records: RECORDS, joins: 0 },
+  {
+    name: `A join, with a batch of 10 records after every ${JOINS_PER_BATCH}`,
+    records: 10,
+    joins: JOINS_PER_BATCH,
+    async pass({ join, leave }, channel) {
+      // The channel must keep its size, so the joins of the last pass leave at once. Their cost is counted too.
+      await Promise.all(Array.from({ length: JOINS_PER_BATCH }, (_, at) => leave(JOINS_PER_BATCH - at)));
+      for (let count = 0; count < JOINS_PER_BATCH; count++) await join();
+      return channel.match(1);
+    },
+  },
+  {
+    name: 'A leave, a join and a batch of 10 records',
+    records: 10,
+    joins: 1,
+    pass: async ({ join, leave }, channel) => (await Promise.all([leave(1), join(), channel.match(1)]))[2],
+  },
+];
+
 const all = (costs: readonly Cost[] | undefined, per = 1): number[] =>
   costs?.map(({ allThreads }) => allThreads / per) ?? [Number.NaN];
 const main = (costs: readonly Cost[] | undefined): number[] =>
@@ -81,30 +119,32 @@ async function compareKinds(run: ChannelRun, kinds: readonly FilterKind[]): Prom
   console.log(means ? `\nevent-ruler ÷ channel, as a geometric mean: ${rangeOf(means, 2)}\n` : '');
 }
 
-/** A join is timed with a batch of one record behind it, so that the workers can't put its work off. */
+/** Joins are timed with a small batch behind them, so that the workers can't put their work off. */
 async function compareFilterCounts(run: ChannelRun): Promise<void> {
   const kind = FILTER_KINDS[0]!;
-  const open = async (filters: number, records: number, joins: boolean): Promise<Matcher> => {
-    // Leave room for the filter that joins.
-    const { batch } = createBatch(kind, Math.min(filters, CHANNEL_FILTERS_MAX - 1), records, joins ? 1 : 4, FILTERS);
+  const open = async (filters: number, { records, joins, pass }: CountLoad): Promise<Matcher> => {
+    // Leave room for the filters that join.
+    const { batch } = createBatch(kind, Math.min(filters, CHANNEL_FILTERS_MAX - joins), records, pass ? 1 : 4, FILTERS);
     const channel = await matchOnChannel(`${filters} filters`, await run.own.start({}), batch);
+    if (pass === undefined) return channel;
     let next = filters;
-    const match: Matcher['match'] = async (passes) => {
-      for (let pass = 1; pass < passes; pass++) await Promise.all([channel.join(kind.cel(next++)), channel.match(1)]);
-      return (await Promise.all([channel.join(kind.cel(next++)), channel.match(1)]))[1];
+    const changes: Changes = {
+      join: () => channel.ask({ add: { id: `f${next}`, dialect: 'cel', filter_text: kind.cel(next++) } }),
+      leave: async (age) => next - age >= filters && channel.ask({ remove: `f${next - age}` }),
     };
-    return joins ? { ...channel, match } : channel;
+    const match: Matcher['match'] = async (passes) => {
+      for (let done = 1; done < passes; done++) await pass(changes, channel);
+      return pass(changes, channel);
+    };
+    return { ...channel, match };
   };
   const counts = [FILTERS, run.manyFilters];
   printHead(['CPU time on a channel, µs', ...counts.map((count) => `${count} filters`), 'Ratio']);
-  for (const [name, records, joins] of [
-    ['A record', RECORDS, false],
-    ['A leave, a join and a batch of 10 records', 10, true],
-  ] as const) {
-    const { expected } = createBatch(kind, FILTERS, records, 1);
-    const openings = counts.map((count) => open(count, records, joins));
-    const [few, many] = (await time(run, expected, openings)).map((costs) => all(costs, joins ? 1 : records));
-    printRow([name, rangeOf(few!, 1), rangeOf(many!, 1), ratio(many!, few!)]);
+  for (const load of COUNT_LOADS) {
+    const { expected } = createBatch(kind, FILTERS, load.records, 1);
+    const openings = counts.map((count) => open(count, load));
+    const [few, many] = (await time(run, expected, openings)).map((costs) => all(costs, load.joins || load.records));
+    printRow([load.name, rangeOf(few!, 1), rangeOf(many!, 1), ratio(many!, few!)]);
   }
 }
 

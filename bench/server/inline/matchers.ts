@@ -92,27 +92,22 @@ export function readChannelReply(bytes: ArrayBuffer): { readonly matches: readon
   return reply;
 }
 
-/** Sends MessagePack on one channel. `join` adds a filter, and removes the one that it added before. */
+/** Sends MessagePack on one channel. `ask` sends any message, and throws if it is refused. */
 export async function matchOnChannel(
   name: string,
   service: ServiceProcess,
   batch: Batch,
-): Promise<Matcher & { join(text: string): Promise<unknown> }> {
+): Promise<Matcher & { ask(message: object): Promise<unknown> }> {
   const channel = await openChannel(service.address);
   const ask = (message: object): Promise<unknown> => channel.ask(encodeMsgpack(message)).then(readChannelReply);
   await Promise.all(entriesOf(batch).map((add) => ask({ add })));
   const [message, callers] = [encodeMsgpack({ records: recordsOf(batch) }), Array.from({ length: batch.inFlight })];
-  let joins = 0;
   return {
     name,
     pid: service.pid,
     match: async (passes) =>
       (await repeat(passes, callers, () => channel.ask(message))).map((reply) => readChannelReply(reply).matches),
-    join: (text) =>
-      Promise.all([
-        ask({ remove: `j${joins}` }),
-        ask({ add: { id: `j${++joins}`, dialect: 'cel', filter_text: text } }),
-      ]),
+    ask,
     close() {
       channel.close();
       return service.stop();
