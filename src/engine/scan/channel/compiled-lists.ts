@@ -24,9 +24,15 @@ import { LIST_CLOSED, LIST_IN_USE, PackedList } from './plan-list.js';
 import { isTurnOver } from './is-turn-over.js';
 import type { ChannelFilter, Join, JoinResult, JoinsTask, ListVersion } from './task.js';
 
+/** A filter that stops at no record. */
+interface ChannelEntry extends CompiledFilterEntry {
+  /** The filter with its own fault policies. */
+  readonly original: CompiledFilterEntry;
+}
+
 export interface CompiledList {
   readonly packed: PackedList;
-  readonly scan: CompiledScan;
+  readonly scan: Omit<CompiledScan, 'entries'> & { readonly entries: readonly ChannelEntry[] };
   /** Set it to that of the `ListVersion` before each slice. */
   removals: number;
   /** True if the last sweep has found the list out of use. */
@@ -120,7 +126,9 @@ export class CompiledLists {
       }
       if (!isKnown || index % KNOWN_FILTERS_PER_STEP === KNOWN_FILTERS_PER_STEP - 1) yield;
     }
-    const linked = yield* compiler.link(key, entries, schemas);
+    // PERF: a program ignores fault policies, and what the index needs to know is cached for the original filters.
+    const originals = entries.map(({ original }) => original);
+    const linked = { ...(yield* compiler.link(key, originals, schemas)), filters: entries };
     cost.counters.programsLinked += 1;
     const isRemoved = (filter: number): boolean => list.removals > 0 && packed.isRemoved(filter, list.removals);
     const listsMatches = entries.every(({ table, rewriter }) => table === undefined && rewriter === undefined);
@@ -134,9 +142,9 @@ export class CompiledLists {
    * Returns the filters of `packed` that other lists of the channel have compiled, with holes for the rest. Frees the
    * lists that are out of use, so that the heap needn't hold them beside the new one.
    */
-  #takeOver(packed: PackedList, requestId: string): { filters: FilterEntrySpec[]; entries: CompiledFilterEntry[] } {
+  #takeOver(packed: PackedList, requestId: string): { filters: FilterEntrySpec[]; entries: ChannelEntry[] } {
     const { serials, count } = packed;
-    const [filters, entries]: [FilterEntrySpec[], CompiledFilterEntry[]] = [Array(count), Array(count)];
+    const [filters, entries]: [FilterEntrySpec[], ChannelEntry[]] = [Array(count), Array(count)];
     for (const [key, { packed: old, scan }] of this.#lists) {
       const isOwn = scan.spec.requestId === requestId;
       if (old.status === LIST_CLOSED || (isOwn && old.status !== LIST_IN_USE)) this.#drop(key);
@@ -161,8 +169,12 @@ function withStart(filter: ChannelFilter): FilterEntrySpec {
 }
 
 /** Makes a filter drop the records at which a scan would stop it. The reply names each such record. */
-function withoutStops(entry: CompiledFilterEntry): CompiledFilterEntry {
+function withoutStops(entry: CompiledFilterEntry): ChannelEntry {
   const { lowered } = entry;
   const faultPolicy = lowered.faultPolicy === 'pass' ? 'pass' : 'drop';
-  return { ...entry, lowered: { ...lowered, faultPolicy, tooLargePolicy: faultPolicy, usesRegistry: false } };
+  return {
+    ...entry,
+    original: entry,
+    lowered: { ...lowered, faultPolicy, tooLargePolicy: faultPolicy, usesRegistry: false },
+  };
 }
