@@ -8,6 +8,8 @@
  * A record that has none of a cover's keys can't match, but the filter might still fault on it, or count a mismatch.
  * *Checks* rule that out. A check doesn't depend on a filter's literals, so one test serves many filters.
  *
+ * A cover is *exact* if having a key is also enough for a match, as for `"x" in tags`. Such a match needs no evaluation.
+ *
  * Invariant: if each key's value has the key's type but not the key, then the condition is false, unless a check in
  * `before` fails. If a value is missing or of another type, the condition is false or unknown, unless any check fails.
  */
@@ -75,6 +77,11 @@ export interface Cover {
   readonly keys: readonly Keys[];
   /** The checks for the faults that evaluation can hit although the record has none of the keys. */
   readonly before: readonly Check[];
+  /**
+   * True if the condition is true whenever a value has one of the keys, unless it faults. That holds only for a value
+   * without a logical type, and for a number that isn't a bound of its range.
+   */
+  readonly isExact: boolean;
 }
 
 export interface Condition {
@@ -122,7 +129,7 @@ export function joinByAnd(children: readonly Condition[], loops: number): Condit
   let before: readonly Check[] = NONE;
   for (const child of children) {
     for (const own of child.covers) {
-      const cover = { keys: own.keys, before: distinctChecks([...before, ...own.before]) };
+      const cover = { ...own, before: distinctChecks([...before, ...own.before]) };
       const name = singleRangeOf(cover, loops)?.name;
       const earlier = name === undefined ? -1 : covers.findIndex((one) => singleRangeOf(one, loops)?.name === name);
       if (earlier < 0) covers.push(cover);
@@ -131,7 +138,13 @@ export function joinByAnd(children: readonly Condition[], loops: number): Condit
     before = distinctChecks([...before, ...child.checks.filter(({ findsFaults }) => findsFaults)]);
     if (before.length > CHECKS_BEFORE_MAX) break;
   }
-  return { covers, checks: joinChecks(children) };
+  // A cover stays exact only if all conditions have been merged into it, as the two bounds of a range are.
+  const isMerged = covers.length === 1 && children.every((child) => child.covers.length === 1) && before.length <= CHECKS_BEFORE_MAX;
+  return { covers: isMerged ? covers : covers.map(toInexact), checks: joinChecks(children) };
+}
+
+export function toInexact(cover: Cover): Cover {
+  return cover.isExact ? { ...cover, isExact: false } : cover;
 }
 
 /** Returns the cover's keys if they are one range for one value. Two elements of a list may each be in another range. */
@@ -149,6 +162,7 @@ function intersect(first: Cover, second: Cover): Cover {
   return {
     keys: [{ ...first.keys[0]!, values: [range] }],
     before: distinctChecks([...first.before, ...second.before]),
+    isExact: first.isExact && second.isExact && bounds[0]! <= bounds[1]!,
   };
 }
 
@@ -167,7 +181,8 @@ export function joinByOr(children: readonly Condition[]): Condition {
       values: distinctValues(alike.flatMap(({ values }) => values)),
       countsMismatch: 'always',
     }));
-    return { keys, before: distinctChecks(chosen.flatMap(({ before }) => before)) };
+    const isExact = chosen.every((cover) => cover.isExact);
+    return { keys, before: distinctChecks(chosen.flatMap(({ before }) => before)), isExact };
   });
   return { covers: covers.filter(({ before }) => before.length <= CHECKS_BEFORE_MAX), checks: joinChecks(children) };
 }

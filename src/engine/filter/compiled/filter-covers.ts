@@ -112,7 +112,7 @@ export function hasCover(root: Predicate): boolean {
 }
 
 /** Drops the checks that the cover's own lookups make anyway. */
-function finishCover({ keys, before: all }: Cover): FilterCover {
+function finishCover({ keys, before: all, isExact }: Cover): FilterCover {
   const isMadeAnyway = (check: Check): boolean =>
     keys.some(({ subject, readsPayload: isOnPayload }) =>
       check === PAYLOAD_CHECK ? isOnPayload : subject.via === 'term' && subject.leaf.text === check.probe?.leaf.text,
@@ -124,7 +124,7 @@ function finishCover({ keys, before: all }: Cover): FilterCover {
     isSlotEquality(first) &&
     first.countsMismatch !== 'always' &&
     before.every(({ leaf }) => first.readsPayload && !readsPayload(leaf));
-  return { keys, before, isPlain };
+  return { keys, before, isPlain, isExact: isExact && before === NONE };
 }
 
 /** True for keys that `literal-table.ts` can find in a slot. */
@@ -175,9 +175,14 @@ function describeLeaf(leaf: Leaf, place: Place): Condition {
       const loops = subject.via === 'tape' ? subject.sources.length - 1 : 0;
       return { name, subject, kind, values, readsPayload: readsPayload(leaf), loops, countsMismatch };
     });
-    return { keys, before };
+    return { keys, before, isExact: hasExactKeys(leaf) };
   });
   return { covers, checks: [...before, ...findMismatchChecks(leaf, filter)] };
+}
+
+/** The keys of a regex or a glob are only parts of it. Lower case is only close to what a leaf that ignores case tests. */
+function hasExactKeys(leaf: ValueLeaf): boolean {
+  return leaf.node !== 'text' || !(leaf.caseInsensitive || leaf.kind === 'regex' || leaf.kind === 'glob');
 }
 
 const UNINDEXED: Condition = { covers: NONE, checks: NONE };

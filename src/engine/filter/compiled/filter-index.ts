@@ -7,6 +7,8 @@
  * would reject the record and are skipped. A filter that tests a header and the payload is indexed by the header first,
  * then by the payload. `index-builder.ts` builds the tree that this file walks.
  *
+ * If a filter needs nothing but its key, as `path.startsWith("/a/")` does, finding the key replaces the evaluation too.
+ *
  * The index must never change a result or a count, so it falls back to evaluation in these cases:
  * - The header block is malformed: every filter that validates it is evaluated, and faults.
  * - The payload is broken or in another codec: every filter that may read it is evaluated, and gives that reason unless
@@ -48,10 +50,14 @@ const BYTES_PER_EVALUATION = 10;
 /** With this many filters, a payload of any size is parsed first, because one of them is likely to need it. */
 const SHARED_READING_FILTERS_MIN = 64;
 
-/** The states of a filter. It is TAKEN only during `select`, once it is among the candidates. */
+/**
+ * The states of a filter. It is TAKEN or MATCHED only during `select`, once it is among the candidates. It is MATCHED if
+ * it got there only by keys of an exact cover.
+ */
 const INACTIVE = 0;
 const ACTIVE = 1;
 const TAKEN = 2;
+const MATCHED = 3;
 
 /**
  * Returns true if a filter rejects the record by its headers alone, with no fault or mismatch, and false if it would
@@ -85,6 +91,9 @@ export class FilterIndex {
   /** For each filter: its state in the pass, and the groups that contain it. */
   private readonly states: Uint8Array;
   private readonly groupsOf: readonly (readonly Group[])[];
+  private readonly isExact: Uint8Array;
+  /** For each filter: the serial number of the last record that `select` has found to be its match. */
+  private readonly matchedSerials: Float64Array;
 
   /** Only the filters that `builder` has placed are ever candidates. */
   constructor(builder: IndexBuilder, record: ProgramRecord, headers: HeaderReader, rejects: RejectsByHeaders) {
@@ -95,6 +104,8 @@ export class FilterIndex {
     this.states = new Uint8Array(builder.groupsOf.length);
     this.root = builder.root;
     this.groupsOf = builder.groupsOf;
+    this.isExact = builder.isExact;
+    this.matchedSerials = new Float64Array(builder.groupsOf.length).fill(-1);
     this.maySkipRejected = this.root.filters.length === 0;
     const { headers: onHeaders, sure, guarded, gates } = this.root;
     // With alternatives, `skipRejected` would evaluate and count a filter once for each.
@@ -118,10 +129,20 @@ export class FilterIndex {
    * active filter rejects it, for no reason that is counted.
    */
   select(): number {
+    const { states, candidates } = this;
     this.count = 0;
     this.visitNode(this.root);
-    for (let at = 0; at < this.count; at++) this.states[this.candidates[at]!] = ACTIVE;
+    for (let at = 0; at < this.count; at++) {
+      const filter = candidates[at]!;
+      if (states[filter] === MATCHED) this.matchedSerials[filter] = this.record.serial;
+      states[filter] = ACTIVE;
+    }
     return this.count;
+  }
+
+  /** True if `select` has found that the filter selects the current record, unless that needs guards. */
+  selects(filter: number): boolean {
+    return this.matchedSerials[filter] === this.record.serial;
   }
 
   /** Like `select`, but returns every active filter. */
@@ -182,8 +203,15 @@ export class FilterIndex {
     return true;
   }
 
-  private visitNode(node: IndexNode): void {
-    this.add(node.filters);
+  /** `isCertain` is true if the record has the key in the sense of `Cover.isExact`. */
+  private visitKey({ onlyFilters, nodes }: Lookup, key: number, isCertain: boolean): void {
+    const filter = onlyFilters[key]!;
+    if (filter >= 0) this.addOne(filter, isCertain);
+    else this.visitNode(nodes[key]!, isCertain);
+  }
+
+  private visitNode(node: IndexNode, isCertain = false): void {
+    this.add(node.filters, isCertain);
     for (let at = 0; at < node.headers.length; at++) this.visitHeaderLookup(node.headers[at]!);
     for (let at = 0; at < node.sure.length; at++) this.visitPayloadLookup(node.sure[at]!);
     for (let at = 0; at < node.guarded.length; at++) this.visitGuardedLookup(node.guarded[at]!);
@@ -237,7 +265,7 @@ export class FilterIndex {
     const { slots, texts } = source;
     let found = lookup.table.find(this.record.bytes, slots, slots.base + slot, texts.walker);
     if (found === UNKNOWN_VALUE) found = lookup.findTyped();
-    if (found >= 0) this.visitNode(lookup.nodes[found]!);
+    if (found >= 0) this.visitKey(lookup, found, lookup.isCertain());
     else if (found === UNDECIDED) this.visitNode(lookup.undecidedFor(slots, slots.base));
     else if (found === UNKNOWN_VALUE) this.add(lookup.filters);
   }
@@ -245,18 +273,22 @@ export class FilterIndex {
   private followTable(lookup: TableLookup): void {
     const truth = lookup.find();
     if (truth === FAULTED) return this.add(lookup.filters);
-    const { nodes, foundKeys, foundCount } = lookup;
-    for (let at = 0; at < foundCount; at++) this.visitNode(nodes[foundKeys[at]!]!);
+    const { foundKeys, foundCount } = lookup;
+    const isCertain = lookup.isCertain && truth !== UNKNOWN;
+    for (let at = 0; at < foundCount; at++) this.visitKey(lookup, foundKeys[at]!, isCertain);
     if (truth === UNKNOWN) this.visitNode(lookup.whenEmpty);
   }
 
-  private add(filters: readonly number[]): void {
+  private add(filters: readonly number[], isCertain = false): void {
+    for (let at = 0; at < filters.length; at++) this.addOne(filters[at]!, isCertain);
+  }
+
+  /** A filter that is added for any other reason too is evaluated, because it might fault before it gets to its key. */
+  private addOne(filter: number, isCertain: boolean): void {
     const { states } = this;
-    for (let at = 0; at < filters.length; at++) {
-      const filter = filters[at]!;
-      if (states[filter] !== ACTIVE) continue;
-      states[filter] = TAKEN;
-      this.candidates[this.count++] = filter;
-    }
+    const state = states[filter];
+    if (state === INACTIVE || state === TAKEN) return;
+    if (state === ACTIVE) this.candidates[this.count++] = filter;
+    states[filter] = isCertain && this.isExact[filter] === 1 ? MATCHED : TAKEN;
   }
 }

@@ -61,6 +61,8 @@ interface Tally {
 export class IndexBuilder {
   readonly root = new IndexNode();
   readonly groupsOf: (readonly Group[])[];
+  /** For each filter: 1 if it is under an exact cover, so that a record with one of its keys is a match. */
+  readonly isExact: Uint8Array;
   /** True if some filter is in several lookups of one node, as for `a == 1 || b == 1`. */
   hasAlternatives = false;
   private readonly filters: readonly LoweredFilter[];
@@ -75,6 +77,7 @@ export class IndexBuilder {
     this.filters = filters;
     this.parts = parts;
     this.groupsOf = filters.map(() => NONE);
+    this.isExact = new Uint8Array(filters.length);
   }
 
   /** Adds the filters with these indexes. If `isOn` is false, each is a candidate for every record. */
@@ -175,6 +178,7 @@ export class IndexBuilder {
     const { judgesHeaders, headerLeaves, hasEarlyHazard } = coversOf(this.filters[index]!);
     const level = division.level + 1;
     this.hasAlternatives ||= cover.keys.length > 1;
+    if (level === 1 && covers.length === 1 && cover.isExact) this.isExact[index] = 1;
     const isSure = !hasEarlyHazard && (division.isUnderHeader ? headerLeaves === 1 : !judgesHeaders);
     const parent = this.joinGate(index, division.node, cover.before, false);
     const left = level < LEVELS_MAX ? covers.filter((other) => other !== cover) : NONE;

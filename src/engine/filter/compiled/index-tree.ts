@@ -5,7 +5,7 @@
  * A filter can be in several places: under each key of a cover, and in the gates for a value that decides nothing.
  */
 import { INDEX_WORK_MAX } from '../../../core/limits/expression-limits.js';
-import { SLOT_NULL, type Slots } from '../../../core/record/slots.js';
+import { SLOT_INTEGER, SLOT_NULL, SLOT_STRING, SLOT_STRING_ESCAPED, type Slots } from '../../../core/record/slots.js';
 import { finishSteps, type Steps } from '../../../core/steps.js';
 import type { LoweredFilter, Scalar, ValueSource } from '../ir.js';
 import { type Check, type Keys, type KeyValue, NONE, valueName } from './covers.js';
@@ -83,12 +83,16 @@ export interface Group {
   active: number;
 }
 
+const NO_KEYS = new Int32Array(0);
+
 /** Filters with keys of one kind for one subject. */
 abstract class KeyGroup implements Group {
   readonly filters: number[] = [];
   active = 0;
   /** One node per key. */
   readonly nodes: IndexNode[] = [];
+  /** PERF: for each key, its node's filter if the node has nothing else, or else −1. That spares three cache misses. */
+  onlyFilters: Int32Array = NO_KEYS;
   /** The node for a value that is missing or null, and that for a value of another type. They may be the same. */
   readonly whenEmpty = new IndexNode();
   abstract readonly whenMistyped: IndexNode;
@@ -116,6 +120,11 @@ abstract class KeyGroup implements Group {
   /** Call it once all filters are placed. */
   *finish(): Steps<void> {
     this.indexes.clear();
+    this.onlyFilters = new Int32Array(this.nodes.length);
+    for (let key = 0; key < this.nodes.length; key++) {
+      const { filters, hasGroups } = this.nodes[key]!;
+      this.onlyFilters[key] = filters.length === 1 && !hasGroups ? filters[0]! : -1;
+    }
     yield;
   }
 }
@@ -157,6 +166,13 @@ export class SlotLookup extends KeyGroup {
     return (this.operands ??= finishSteps(OperandTable.build(this.values as Scalar[]))).find(this.readTyped());
   }
 
+  /** True if the current value, which equals a literal, does so by the rules of every language. */
+  isCertain(): boolean {
+    const { kinds, base } = this.source.slots;
+    const kind = kinds[base + this.slot];
+    return kind === SLOT_STRING || kind === SLOT_STRING_ESCAPED || (kind === SLOT_INTEGER && this.kind === 'integer');
+  }
+
   /** Returns the node for an equality that is undecided in the row of slots that starts at `base`. */
   undecidedFor({ kinds }: Slots, base: number): IndexNode {
     return kinds[base + this.slot]! <= SLOT_NULL ? this.whenEmpty : this.whenMistyped;
@@ -170,6 +186,8 @@ export class TableLookup extends KeyGroup implements KeySink {
   /** After `find`: the indexes of the first `foundCount` nodes that the record leads to. They are distinct. */
   foundKeys: Int32Array = NO_KEYS;
   foundCount = 0;
+  /** After `find`: true if the record has those keys in the sense of `Cover.isExact`. */
+  isCertain = false;
   /** For each key: its place in `foundKeys`. That is stale unless the place holds the key, so nothing is cleared. */
   private places: Int32Array = NO_KEYS;
   private readonly kind: Keys['kind'];
@@ -183,8 +201,10 @@ export class TableLookup extends KeyGroup implements KeySink {
     this.filtersMin = filtersMin;
     this.kind = kind;
     this.record = record;
-    const find = (value: Operand): Operand =>
-      record.work > INDEX_WORK_MAX ? IS_TOO_LARGE : this.table.find(value, this);
+    const find = (value: Operand): Operand => {
+      if (value.typing !== null) this.isCertain = false;
+      return record.work > INDEX_WORK_MAX ? IS_TOO_LARGE : this.table.find(value, this);
+    };
     this.test = lazyTest(() => subjectTest(filter, subject, kind, parts, find));
   }
 
@@ -202,10 +222,12 @@ export class TableLookup extends KeyGroup implements KeySink {
    */
   find(): TestResult {
     this.foundCount = 0;
+    this.isCertain = true;
     return this.test();
   }
 
-  found(key: number): void {
+  found(key: number, isCertain: boolean): void {
+    if (!isCertain) this.isCertain = false;
     // Each element of a long list may be in all the ranges.
     this.record.work += 1;
     const place = this.places[key]!;
@@ -214,8 +236,6 @@ export class TableLookup extends KeyGroup implements KeySink {
     this.foundKeys[this.foundCount++] = key;
   }
 }
-
-const NO_KEYS = new Int32Array(0);
 
 /** Leads to its node if the record passes all its checks. Otherwise its filters are evaluated. */
 export class Gate implements Group {

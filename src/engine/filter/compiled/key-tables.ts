@@ -3,7 +3,7 @@
  * contains, and the ranges of numbers or addresses that it is in. A search takes time for the length of the value and for
  * the keys that it finds, and hardly any for the others. It allocates nothing.
  *
- * Invariant: a table may find a key too many, because the filters are evaluated anyway, but it never misses one.
+ * Invariant: a table never misses a key. For a value without a logical type, it finds none too many and calls it certain.
  */
 import { randomBytes } from 'node:crypto';
 import { mapInSteps, sortInSteps, type Steps } from '../../../core/steps.js';
@@ -30,7 +30,8 @@ import { OperandTable } from './operand-table.js';
 
 /** Takes the index of each key that a table finds. A key may come more than once. */
 export interface KeySink {
-  found(key: number): void;
+  /** A number isn't certain to be in a range if it is one of the bounds, because those are rounded, and may be open. */
+  found(key: number, isCertain: boolean): void;
 }
 
 export interface KeyTable {
@@ -71,7 +72,7 @@ class EqualityTable implements KeyTable {
   find(value: Operand, sink: KeySink): Operand {
     if (this.isOfTexts && byName(value).kind !== TEXT) return operandError(value);
     const key = this.table.find(value);
-    if (key >= 0) sink.found(key);
+    if (key >= 0) sink.found(key, true);
     return key === UNKNOWN_VALUE ? IS_TOO_LARGE : NO;
   }
 }
@@ -163,7 +164,7 @@ class PartTable implements KeyTable {
       steps += 1;
       if ((mark & ENDS) === 0) continue;
       const key = this.texts.findIndex(bytes, Math.min(first, at), Math.max(first, at) + 1);
-      if (key >= 0) sink.found(key);
+      if (key >= 0) sink.found(key, true);
       steps += Math.abs(at - first) >> 2;
     }
     return steps;
@@ -265,7 +266,8 @@ class RangeTable implements KeyTable {
       if (!(sought <= this.highest[root]!)) return;
       this.findIn(start, root, sink);
       if (sought < this.lows[root]!) return;
-      if (sought <= this.highs[root]!) sink.found(this.keys[root]!);
+      const high = this.highs[root]!;
+      if (sought <= high) sink.found(this.keys[root]!, sought < high && sought > this.lows[root]!);
       start = root + 1;
     }
   }

@@ -109,16 +109,24 @@ class Chains {
 
 /** A hash table of UTF-8 texts. */
 export class TextTable implements LiteralTable {
-  private readonly texts: readonly Uint8Array[];
+  /** PERF: the texts lie back to back, because an array for each would cost two more cache misses in each search. */
+  private readonly texts: Uint8Array;
+  /** Where each text starts, and where the last one ends. */
+  private readonly starts: Int32Array;
   private readonly chains: Chains;
   /** The length of the longest text. A longer value can't be in the table, so it is not hashed. */
   private readonly lengthMax: number;
 
   constructor(texts: readonly Uint8Array[]) {
-    this.texts = texts;
+    const starts = (this.starts = new Int32Array(texts.length + 1));
+    this.texts = new Uint8Array(texts.reduce((sum, { length }) => sum + length, 0));
     this.chains = new Chains(texts.length);
     this.lengthMax = texts.reduce((longest, { length }) => Math.max(longest, length), 0);
-    for (const [literalIndex, text] of texts.entries()) this.chains.add(hashOf(text, 0, text.length), literalIndex);
+    for (const [literalIndex, text] of texts.entries()) {
+      this.texts.set(text, starts[literalIndex]);
+      starts[literalIndex + 1] = starts[literalIndex]! + text.length;
+      this.chains.add(hashOf(text, 0, text.length), literalIndex);
+    }
   }
 
   find(bytes: Uint8Array, slots: Slots, index: number, walker: Unescaper): number {
@@ -138,24 +146,26 @@ export class TextTable implements LiteralTable {
   findIndex(bytes: Uint8Array, start: number, end: number): number {
     const length = end - start;
     // PERF: with a single text, comparing is cheaper than hashing.
-    if (this.texts.length === 1) return isText(this.texts[0]!, bytes, start, length) ? 0 : ABSENT;
+    if (this.starts.length === 2) return this.isText(0, bytes, start, length) ? 0 : ABSENT;
     if (length > this.lengthMax) return ABSENT;
     const { first, next, mask } = this.chains;
     let literalIndex = first[hashOf(bytes, start, end) & mask]!;
     while (literalIndex !== ABSENT) {
-      if (isText(this.texts[literalIndex]!, bytes, start, length)) return literalIndex;
+      if (this.isText(literalIndex, bytes, start, length)) return literalIndex;
       literalIndex = next[literalIndex]!;
     }
     return ABSENT;
   }
-}
 
-/** True if `bytes` hold `text` in the `length` bytes from `start`. */
-function isText(text: Uint8Array, bytes: Uint8Array, start: number, length: number): boolean {
-  if (text.length !== length) return false;
-  let at = 0;
-  while (at < length && text[at] === bytes[start + at]) at++;
-  return at === length;
+  /** True if `bytes` hold that text in the `length` bytes from `start`. */
+  private isText(literalIndex: number, bytes: Uint8Array, start: number, length: number): boolean {
+    const { texts, starts } = this;
+    const first = starts[literalIndex]!;
+    if (starts[literalIndex + 1]! - first !== length) return false;
+    let at = 0;
+    while (at < length && texts[first + at] === bytes[start + at]) at++;
+    return at === length;
+  }
 }
 
 const HASH_START = randomBytes(4).readInt32LE();

@@ -555,7 +555,8 @@ class FilterProgram implements InspectableProgram {
 
   evaluate(i: number): Outcome {
     this.record.work = 0;
-    if (this.rows !== null && this.rows.selects(i) && !this.record.needsGuards) return outcome(SELECTED, NO_REASON);
+    const isSelected = this.index.selects(i) || this.rows?.selects(i) === true;
+    if (isSelected && !this.record.needsGuards) return outcome(SELECTED, NO_REASON);
     const filter = this.filterAt(i);
     const { record } = this;
     if (filter.needsAllHeaders) {

@@ -129,8 +129,8 @@ export class RowSelector {
   /** True if `select` has found that the filter selects the current record. */
   selects(filter: number): boolean {
     const bitPosition = this.bitPositions[filter] ?? -1;
+    if (bitPosition < 0) return this.others?.selects(filter) === true;
     return (
-      bitPosition >= 0 &&
       this.serial === this.record.serial &&
       ((this.selecting[bitPosition >> 5]! >> (bitPosition & 31)) & 1) === 1
     );

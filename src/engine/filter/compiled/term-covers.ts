@@ -24,6 +24,7 @@ import {
   type Keys,
   NONE,
   type Probe,
+  toInexact,
 } from './covers.js';
 import { expressionMayFault } from './expression/term-faults.js';
 
@@ -66,7 +67,8 @@ export function describeExpression(leaf: ExpressionLeaf, scope: string, isRequir
     if (term.term === 'not') return { ...describe(term.of, loops), covers: NONE };
     if (term.term === 'quantify') {
       const where = describe(term.where, [...loops, term]);
-      return term.quantifier === 'all' ? { ...where, covers: NONE } : where;
+      if (term.quantifier === 'exists') return where;
+      return { ...where, covers: term.quantifier === 'all' ? NONE : where.covers.map(toInexact) };
     }
     if (namesLength > PROBE_NAMES_LENGTH_MAX) return unindexed;
     const checkOf = (subject: Term, kind?: Keys['kind'], isContainer = false): Check & { probe: Probe } => {
@@ -97,7 +99,7 @@ export function describeExpression(leaf: ExpressionLeaf, scope: string, isRequir
       loops: loops.length + Number(isContainer),
       countsMismatch: isRequired ? 'never' : 'always',
     };
-    return { covers: [{ keys: [keys], before: NONE }], checks: [check] };
+    return { covers: [{ keys: [keys], before: NONE, isExact: true }], checks: [check] };
   };
   return describe(leaf.term, []);
 }

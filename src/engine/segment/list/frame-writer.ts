@@ -24,6 +24,7 @@ export class Span {
   readonly start: number;
   readonly length: number;
   readonly isText: boolean;
+  #bytes: Uint8Array | undefined;
 
   constructor(view: DataView, start: number, length: number, isText: boolean) {
     this.view = view;
@@ -33,7 +34,7 @@ export class Span {
   }
 
   get bytes(): Uint8Array {
-    return new Uint8Array(this.view.buffer, this.view.byteOffset + this.start, this.length);
+    return (this.#bytes ??= new Uint8Array(this.view.buffer, this.view.byteOffset + this.start, this.length));
   }
 }
 
