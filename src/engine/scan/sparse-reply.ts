@@ -12,7 +12,7 @@ import { type Reason, REASON_NAMES } from '../../core/record/verdict.js';
 import { LEFT_OUT_IDS_MAX } from '../../core/limits/page-limits.js';
 import type { ScanSpec } from './plan/spec.js';
 import { MATCHED, type ProgressTable, type Row } from './progress-table.js';
-import type { LeftOutRecord, OtherFiltersEnd, RefusedFilter, SparseSlice } from './sparse-slice.js';
+import type { LeftOutRecord, MatchPairs, OtherFiltersEnd, RefusedFilter, SparseSlice } from './sparse-slice.js';
 
 export class SparseReply {
   readonly #spec: ScanSpec;
@@ -20,7 +20,7 @@ export class SparseReply {
   /** By reason: the newest entry of `#leftOut`. */
   readonly #newestLeftOut: (LeftOutRecord | undefined)[] = [];
   #others: OtherFiltersEnd | undefined;
-  #matches: Map<number, number[]> | undefined;
+  #matches: MatchPairs | undefined;
 
   constructor(spec: ScanSpec) {
     this.#spec = spec;
@@ -28,9 +28,9 @@ export class SparseReply {
 
   /** For a spec with `listsMatches`. */
   noteMatch(filter: number, offset: number): void {
-    const offsets = (this.#matches ??= new Map()).get(filter);
-    if (offsets === undefined) this.#matches.set(filter, [offset]);
-    else offsets.push(offset);
+    const { filters, offsets } = (this.#matches ??= { filters: [], offsets: [] });
+    filters.push(filter);
+    offsets.push(offset);
   }
 
   /** Notes that a filter has left out the record at `offset` for a reason other than not matching, such as a fault. */

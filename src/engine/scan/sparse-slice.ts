@@ -29,11 +29,17 @@ export interface OtherFiltersEnd extends Omit<OtherFilters, 'matches'> {
   readonly counts: { examined: number; leftOut?: LeftOut };
 }
 
+/** The nth match is that of the filter with the index `filters[n]`, at `offsets[n]`. */
+export interface MatchPairs {
+  readonly filters: number[];
+  readonly offsets: number[];
+}
+
 export interface SparseSlice {
   /** In the order of their offsets. */
   readonly leftOut: readonly LeftOutRecord[];
-  /** Only with `listsMatches`: the slice's offsets, by the index of the filter. */
-  readonly matches?: ReadonlyMap<number, number[]>;
+  /** Only with `listsMatches`. */
+  readonly matches?: MatchPairs;
   /** Set only by the first slice. */
   readonly refused?: readonly RefusedFilter[];
   /** Set only by the slice that reaches the end of the records. */

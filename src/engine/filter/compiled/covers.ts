@@ -139,7 +139,8 @@ export function joinByAnd(children: readonly Condition[], loops: number): Condit
     if (before.length > CHECKS_BEFORE_MAX) break;
   }
   // A cover stays exact only if all conditions have been merged into it, as the two bounds of a range are.
-  const isMerged = covers.length === 1 && children.every((child) => child.covers.length === 1) && before.length <= CHECKS_BEFORE_MAX;
+  const isMerged =
+    covers.length === 1 && children.every((child) => child.covers.length === 1) && before.length <= CHECKS_BEFORE_MAX;
   return { covers: isMerged ? covers : covers.map(toInexact), checks: joinChecks(children) };
 }
 

@@ -88,6 +88,9 @@ const ENDS = 2;
 /** With this many marks for each byte of the keys, a search goes on by chance at most every fourth time. */
 const MARKS_PER_BYTE = 4;
 
+/** A search for a prefix or a suffix may end at every length that a key has, and at the multiples of this one. */
+const MARK_PERIOD = 16;
+
 /** `contains` gives up after so many steps for each byte of the text and of the longest key, as on "aaa…". */
 const STEPS_PER_BYTE_MAX = 16;
 
@@ -107,6 +110,8 @@ class PartTable implements KeyTable {
   /** Takes the highest bits of a hash. */
   private readonly shift: number;
   private readonly lengthMax: number;
+  /** For each length: 1 if a search looks at its mark. PERF: each mark is a likely cache miss, so most are passed over. */
+  private readonly isMarked: Uint8Array;
   private readonly budget: WorkBudget;
 
   static *build(kind: PartKind, texts: readonly Uint8Array[], budget: WorkBudget): Steps<PartTable> {
@@ -123,6 +128,10 @@ class PartTable implements KeyTable {
     this.marks = new Uint8Array(2 ** (32 - this.shift));
     this.lengthMax = texts.reduce((longest, { length }) => Math.max(longest, length), 0);
     this.budget = budget;
+    // A search for `contains` starts at every byte, so most of them must end early.
+    this.isMarked = new Uint8Array(this.lengthMax + 1).fill(Number(kind === 'contains'));
+    for (let length = MARK_PERIOD; length < this.lengthMax; length += MARK_PERIOD) this.isMarked[length] = 1;
+    for (const { length } of texts) this.isMarked[length] = 1;
   }
 
   private mark(text: Uint8Array): void {
@@ -156,12 +165,19 @@ class PartTable implements KeyTable {
 
   /** Finds the keys that begin at `first`, in the direction `by`, and end before `past`. Returns the bytes it has read. */
   private walk(bytes: Uint8Array, first: number, past: number, by: number, sink: KeySink): number {
-    const { marks, shift } = this;
+    const { marks, shift, isMarked } = this;
+    const lengthMax = Math.min(this.lengthMax, Math.abs(past - first));
     let steps = 0;
-    for (let at = first, hash = HASH_START, mark = GOES_ON; at !== past && (mark & GOES_ON) !== 0; at += by) {
+    let hash = HASH_START;
+    for (
+      let length = 1, at = first, mark = GOES_ON;
+      length <= lengthMax && (mark & GOES_ON) !== 0;
+      length++, at += by
+    ) {
       hash = extendHash(hash, bytes[at]!);
-      mark = marks[hash >>> shift]!;
       steps += 1;
+      if (isMarked[length] === 0) continue;
+      mark = marks[hash >>> shift]!;
       if ((mark & ENDS) === 0) continue;
       const key = this.texts.findIndex(bytes, Math.min(first, at), Math.max(first, at) + 1);
       if (key >= 0) sink.found(key, true);

@@ -130,10 +130,7 @@ export class RowSelector {
   selects(filter: number): boolean {
     const bitPosition = this.bitPositions[filter] ?? -1;
     if (bitPosition < 0) return this.others?.selects(filter) === true;
-    return (
-      this.serial === this.record.serial &&
-      ((this.selecting[bitPosition >> 5]! >> (bitPosition & 31)) & 1) === 1
-    );
+    return this.serial === this.record.serial && ((this.selecting[bitPosition >> 5]! >> (bitPosition & 31)) & 1) === 1;
   }
 
   /** Returns true if some group is active, and all that are read the whole payload as valid JSON. */

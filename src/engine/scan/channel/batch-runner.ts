@@ -10,8 +10,6 @@ import { sharedCopyOf } from '../../../core/copy-bytes.js';
 import { type Problem, Refusal } from '../../../core/error-codes.js';
 import { withExtraTime } from '../../../core/extra-time.js';
 import { CHANNEL_REPLY_BYTES_MAX, TASK_BATCH_BYTES_MAX } from '../../../core/limits/channel-limits.js';
-import type { BatchReply } from '../../../api/channel.js';
-import { packed, packedForThread } from '../../../api/msgpack.js';
 import { readBatch } from '../../body/batch.js';
 import { BODY_BYTES_PER_MS } from '../../body/body.js';
 import { isCompilingOver } from '../compile-first.js';
@@ -70,9 +68,12 @@ export class BatchRunner {
       }
       if ('code' in outcome) results.push(outcome);
       else {
-        replies.push(encodeReply(outcome, batch.isMsgpack));
-        results.push((length += replies.at(-1)!.length));
-        for (const { offsets } of outcome.matches) matched += offsets.length;
+        for (const piece of outcome.toReply()) {
+          replies.push(piece);
+          length += piece.length;
+        }
+        results.push(length);
+        matched += outcome.matched;
       }
       // A batch that began late in the task would probably have to pause, which costs more than another task.
       if (this.#isOver(turn, task.bounds.timeMaxMs / 2)) break;
@@ -98,26 +99,22 @@ export class BatchRunner {
 
   #judge(
     turn: Turn,
-    { lists }: Batch,
+    { lists, isMsgpack }: Batch,
     frames: Uint8Array,
     given?: BatchProgress,
-  ): BatchReply | BatchProgress | Problem {
+  ): Findings | BatchProgress | Problem {
     const runner = this.#runner;
     const { bounds } = turn.task;
-    const findings = new Findings(given);
+    const findings = new Findings(given, isMsgpack);
     const isSliceOver = (): boolean => isCompilingOver(runner.deps, turn.startedAtMs, bounds.timeMaxMs);
     let list = given?.list ?? 0;
     let state: ScanState | null = given?.state ?? null;
-    const pause = (): BatchProgress => {
-      const { replyBytes } = findings;
-      return {
-        frames: given?.frames ?? new Uint8Array(sharedCopyOf(frames)),
-        list,
-        state,
-        found: findings.save(),
-        replyBytes,
-      };
-    };
+    const pause = (): BatchProgress => ({
+      frames: given?.frames ?? new Uint8Array(sharedCopyOf(frames)),
+      list,
+      state,
+      ...findings.save(),
+    });
     while (list < lists.length && frames.length > 0) {
       const version = lists[list]!;
       const compiled = this.lists.prepare(version, isSliceOver, turn.counters);
@@ -137,13 +134,12 @@ export class BatchRunner {
       });
       if ('problem' in reply) throw new Refusal(reply.problem);
       addCounters(turn.counters, reply.ok.counters);
-      findings.addSlice(compiled.scan.spec, reply.ok);
-      state = reply.ok.done ? null : findings.takeOpenPages(compiled.scan.spec, reply.ok.state);
+      state = findings.addSlice(compiled, reply.ok);
       if (findings.replyBytes > CHANNEL_REPLY_BYTES_MAX) return TOO_MANY_MATCHES;
       if (reply.ok.done) list += 1;
       if (list < lists.length && this.#isOver(turn, bounds.timeMaxMs)) return pause();
     }
-    return findings.toReply();
+    return findings;
   }
 
   /** True if the task must give its worker back. */
@@ -151,12 +147,4 @@ export class BatchRunner {
     const { deps, compiler } = this.#runner;
     return compiler.schemaCache.hasWanted || isTurnOver(deps, startedAtMs, timeMaxMs);
   }
-}
-
-function encodeReply(reply: BatchReply, isMsgpack: boolean): Uint8Array {
-  if (!isMsgpack) return Buffer.from(JSON.stringify(reply));
-  // PERF: only offsets beyond 32 bits need the slower encoder, which visits every number first.
-  const isWide = (offset = 0): boolean => offset > 0xffffffff;
-  const hasWide = reply.matches.some(({ offsets }) => isWide(offsets.at(-1))) || isWide(reply.left_out.at(-1)?.offset);
-  return Buffer.from(hasWide ? packed(reply) : packedForThread(reply));
 }

@@ -1,87 +1,124 @@
 /** Collects what the slices of one batch have found, over all lists of the channel, and makes the batch's reply of it. */
 import { sharedCopyOf } from '../../../core/copy-bytes.js';
-import type { BatchReply } from '../../../api/channel.js';
 import { decodeFromThread, packedForThread } from '../../../api/msgpack.js';
 import { offsetsOf } from '../pages/page.js';
-import type { ScanSpec } from '../plan/spec.js';
-import { addLeftOutFilters, type LeftOutRecord } from '../sparse-slice.js';
-import type { BatchProgress } from './task.js';
+import { addLeftOutFilters, type LeftOutRecord, type MatchPairs } from '../sparse-slice.js';
 import type { ScanState, SliceReply } from '../task.js';
+import type { CompiledList } from './compiled-lists.js';
+import { type EncodedMatches, encodeMatches, encodeReply } from './encode-reply.js';
+import type { BatchProgress } from './task.js';
 
-/** The estimated bytes in a reply of one offset, and of an entry in `matches` or `left_out` beside its ids. */
+/** The estimated bytes in a reply of one offset, and of an entry in `left_out` beside its ids. */
 const OFFSET_BYTES = 8;
 const ENTRY_BYTES = 48;
 
 const PAGE_STOPS: readonly string[] = ['end_of_visible', 'flushed', 'filled'];
 
-export class Findings {
-  /** The estimated size of the reply so far. */
-  replyBytes: number;
-  readonly #earlier: BatchProgress['found'];
-  readonly #found: BatchReply = { matches: [], left_out: [] };
-  /** True if a filter's matches may be in several entries. */
-  #isSplit: boolean;
+/** What one task has found. */
+interface Found {
+  /** The matches of the lists that it has finished. */
+  readonly encoded: EncodedMatches[];
+  /** The matches so far of the list with the index `list`, which it hasn't finished. */
+  pairs: MatchPairs[];
+  list: number;
+  readonly leftOut: LeftOutRecord[];
+}
 
-  constructor(progress: BatchProgress | undefined) {
+export class Findings {
+  /** The size of the reply so far, which is an estimate until it is complete. */
+  replyBytes: number;
+  /** The number of offsets in the reply so far. */
+  matched: number;
+  readonly #isMsgpack: boolean;
+  readonly #saved: BatchProgress['found'];
+  #earlier: Found[] | undefined;
+  readonly #found: Found;
+
+  constructor(progress: BatchProgress | undefined, isMsgpack: boolean) {
     this.replyBytes = progress?.replyBytes ?? 0;
-    this.#earlier = progress?.found ?? [];
-    this.#isSplit = progress !== undefined;
+    this.matched = progress?.matched ?? 0;
+    this.#isMsgpack = isMsgpack;
+    this.#saved = progress?.found ?? [];
+    this.#found = { encoded: [], pairs: [], list: progress?.list ?? 0, leftOut: [] };
   }
 
-  /** Throws if a filter hasn't judged all of the slice's records, so that a cut-off scan never looks like no match. */
-  addSlice(spec: ScanSpec, { pages, sparse, damage, done }: SliceReply): void {
+  /**
+   * Returns the state for the list's next slice, or null if the list is finished. Throws if a filter hasn't judged all of
+   * the slice's records, so that a cut-off scan never looks like no match.
+   */
+  addSlice(list: CompiledList, { pages, sparse, damage, done, state }: SliceReply): ScanState | null {
     const { leftOut, matches, refused = [], others } = sparse!;
     if (damage !== undefined || refused.length > 0 || pages.some(({ stop }) => !PAGE_STOPS.includes(stop)))
       throw new Error('a filter of a channel has stopped');
-    for (const { filter, plain } of pages) this.#addMatches(spec, filter, plain!.offsets as number[]);
-    matches?.forEach((offsets, filter) => this.#addMatches(spec, filter, offsets));
-    const ofOthers = others?.matches ?? [];
-    this.#isSplit ||= pages.length > 0 || !done || (matches !== undefined && ofOthers.length > 0);
-    for (const { filter, offsets } of ofOthers) this.#addMatches(spec, filter, offsets!);
+    if (matches !== undefined) this.#addPairs(list, matches);
+    const add = (filter: number, offsets: number[]): void =>
+      this.#addPairs(list, { filters: offsets.map(() => filter), offsets });
+    for (const { filter, plain } of pages) add(filter, plain!.offsets as number[]);
+    for (const { filter, offsets } of others?.matches ?? []) add(filter, offsets!);
+    // Carrying an open page to the next slice is slow.
+    if (!done) for (const page of state.pages) add(page.filter, offsetsOf(page));
     for (const record of leftOut) {
-      this.#found.left_out.push(record);
+      this.#found.leftOut.push(record);
       this.replyBytes += (record.ids ?? []).reduce((sum, id) => sum + id.length, ENTRY_BYTES);
     }
-  }
-
-  /** Takes the matches on the open pages, and returns the state without those pages. Carrying one to the next slice is slow. */
-  takeOpenPages(spec: ScanSpec, state: ScanState): ScanState {
-    for (const page of state.pages) this.#addMatches(spec, page.filter, offsetsOf(page));
-    return { ...state, pages: [] };
+    if (!done) return { ...state, pages: [] };
+    this.#finishList(list);
+    return null;
   }
 
   /** Returns the findings for the task that goes on with the batch. */
-  save(): BatchProgress['found'] {
-    const { matches, left_out: leftOut } = this.#found;
-    if (matches.length + leftOut.length === 0) return this.#earlier;
-    return [...this.#earlier, sharedCopyOf(packedForThread(this.#found))];
+  save(): Pick<BatchProgress, 'found' | 'replyBytes' | 'matched'> {
+    const { encoded, pairs, leftOut } = this.#found;
+    const isEmpty = encoded.length + pairs.length + leftOut.length === 0;
+    const found = isEmpty ? this.#saved : [...this.#saved, sharedCopyOf(packedForThread(this.#found))];
+    return { found, replyBytes: this.replyBytes, matched: this.matched };
   }
 
-  toReply(): BatchReply {
-    if (!this.#isSplit) return { matches: this.#found.matches, left_out: mergeLeftOut(this.#found.left_out) };
-    const parts = this.#earlier.map((memory) => decodeFromThread(new Uint8Array(memory).slice()) as BatchReply);
-    parts.push(this.#found);
-    const byId = Map.groupBy(
-      parts.flatMap(({ matches }) => matches),
-      ({ id }) => id,
+  toReply(): Uint8Array[] {
+    const all = this.#all();
+    const leftOut = mergeLeftOut(all.flatMap((found) => found.leftOut));
+    return encodeReply(
+      all.flatMap(({ encoded }) => encoded),
+      leftOut,
+      this.#isMsgpack,
     );
-    return {
-      matches: [...byId].map(([id, pieces]) => ({
-        id,
-        // With `fault_policy: pass`, a filter's faulty records come in pages, apart from its matches. So sort them in.
-        offsets:
-          pieces.length === 1 ? pieces[0]!.offsets : pieces.flatMap(({ offsets }) => offsets).sort((a, b) => a - b),
-      })),
-      left_out: mergeLeftOut(parts.flatMap((part) => part.left_out)),
-    };
   }
 
-  #addMatches({ filters, isRemoved }: ScanSpec, filter: number, offsets: number[]): void {
-    if (offsets.length === 0 || isRemoved!(filter)) return;
-    const { id } = filters[filter]!;
-    this.#found.matches.push({ id, offsets });
-    this.replyBytes += ENTRY_BYTES + id.length + OFFSET_BYTES * offsets.length;
+  #addPairs({ removals, scan }: CompiledList, all: MatchPairs): void {
+    const isKept = (_: number, at: number): boolean => !scan.spec.isRemoved!(all.filters[at]!);
+    const pairs = removals === 0 ? all : { filters: all.filters.filter(isKept), offsets: all.offsets.filter(isKept) };
+    if (pairs.offsets.length === 0) return;
+    this.#found.pairs.push(pairs);
+    this.matched += pairs.offsets.length;
+    this.replyBytes += OFFSET_BYTES * pairs.offsets.length;
   }
+
+  #finishList(list: CompiledList): void {
+    const found = this.#found;
+    const parts = this.#all().flatMap((one) => (one.list === found.list ? one.pairs : []));
+    found.pairs = [];
+    found.list += 1;
+    if (parts.length === 0) return;
+    const pairs = parts.length === 1 ? parts[0]! : joinPairs(parts);
+    found.encoded.push(encodeMatches(list, pairs, this.#isMsgpack));
+    this.replyBytes += Math.max(found.encoded.at(-1)!.bytes.length - OFFSET_BYTES * pairs.offsets.length, 0);
+  }
+
+  #all(): Found[] {
+    this.#earlier ??= this.#saved.map((memory) => decodeFromThread(new Uint8Array(memory).slice()) as Found);
+    return [...this.#earlier, this.#found];
+  }
+}
+
+function joinPairs(parts: readonly MatchPairs[]): MatchPairs {
+  const joined: MatchPairs = { filters: [], offsets: [] };
+  for (const { filters, offsets } of parts) {
+    for (let at = 0; at < filters.length; at++) {
+      joined.filters.push(filters[at]!);
+      joined.offsets.push(offsets[at]!);
+    }
+  }
+  return joined;
 }
 
 /** Returns one entry for each record and reason, in the order of the offsets. */

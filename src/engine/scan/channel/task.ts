@@ -63,6 +63,8 @@ export interface BatchProgress {
   readonly found: readonly SharedArrayBuffer[];
   /** The estimated size of the reply so far. */
   readonly replyBytes: number;
+  /** The number of offsets in it. */
+  readonly matched: number;
 }
 
 /** Judges batches in their order, for as long as a slice may take. */

@@ -83,6 +83,10 @@ const HEAD_WORDS = 5;
 /** Word 0 is unused, so that 0 can mean "none". */
 const FIRST_INDEX = 1;
 
+/** The table of an object with up to ten members has at most this many words. */
+const SMALL_TABLE_WORDS = 32;
+const SHORT_KEY_BYTES_MAX = 32;
+
 const NINE = 0x39;
 
 /** The fields of Protobuf's well-known messages. */
@@ -374,7 +378,7 @@ export class TermCells {
     const { pool } = this;
     const table = pool[index + TABLE]!;
     const mask = pool[index + PAST]! - table - 2;
-    const hash = key.kind === TEXT ? hashOf(key.bytes, key.start, key.end) | 0 : key.number << 1;
+    const hash = key.kind === TEXT ? hashOfKey(key, mask) : key.number << 1;
     for (let at = hash & mask; ; at = (at + 2) & mask) {
       const entry = pool[table + at]!;
       if (entry === 0) pool[table + at + 1] = hash;
@@ -392,6 +396,13 @@ export class TermCells {
     if (texts === null) return isText(key, this.arena.bytes, tape.keyStarts[member]!, tape.keyEnds[member]!);
     return isText(key, texts.ofKey(tape, member), texts.start, texts.end);
   }
+}
+
+/** PERF: among a few short keys, collisions cost less than hashing every byte. */
+function hashOfKey({ bytes, start, end }: Operand, mask: number): number {
+  const length = end - start;
+  if (mask >= SMALL_TABLE_WORDS || length > SHORT_KEY_BYTES_MAX || length === 0) return hashOf(bytes, start, end) | 0;
+  return (length + 3 * bytes[start]! + 7 * bytes[end - 1]!) << 1;
 }
 
 /** Returns the byte length of a `bytes` value or a UUID's text that is stored as a list. 0 for any other list. */
