@@ -108,6 +108,18 @@ export const INDEX_CASES: readonly IndexCase[] = [
     'selected',
   ),
   cel('an empty list, of which all elements match', (n) => `l.all(x, x == "v${n}")`, json({ l: [] }), 'selected'),
+  cel(
+    'a fault before the operand of `||` whose key the record has',
+    (n) => `list.exists(i, s.lowerAscii() == "${n}") || tenant == "t${n}"`,
+    json({ list: zeros(1000), s: LONG_TEXT, tenant: 't3' }),
+    'too_large',
+  ),
+  cel(
+    'two elements where `exists_one` wants one',
+    (n) => `l.exists_one(x, x == "v${n}")`,
+    json({ l: ['v3', 'v3', 'v4'] }),
+    'selected',
+  ),
   cel('a match among the keys of a map', (n) => `"k${n}" in m`, json({ m: { k3: 'v' } }), 'selected'),
   cel(
     'an address in one range with many spellings',

@@ -5,7 +5,7 @@ import { coversOf } from '../../../../src/engine/filter/compiled/filter-covers.j
 import { compileProgram, compileProgramInSteps } from '../../../../src/engine/filter/compiled/program.js';
 import type { FilterOptions } from '../../../../src/engine/filter/dialect/compiled-filter.js';
 import { encodeHeaders } from '../../../../src/engine/segment/header-encode.js';
-import { beginStaged, stageBatch } from '../../../support/codec/staged-batch.js';
+import { bareRecords, beginStaged, stageBatch } from '../../../support/codec/staged-batch.js';
 import { KERNEL_ENGINE } from '../../../support/codec/walker-engines.js';
 import { INDEX_CASES } from '../../../support/filter/index-cases.js';
 import { compareIndexCase, INDEX_TRIALS, runIndexDifferential } from '../../../support/filter/index-differential.js';
@@ -136,6 +136,22 @@ describe.each(Object.entries(KINDS))(`among ${FILTERS} filters in %s`, (dialect,
     });
     expect(found).toEqual([[{ filter: WANTED, isSelected: true }], [], []]);
   });
+});
+
+it.each([
+  ['a text in a list', false],
+  ['exists with a range', false],
+  ['an IPv4 range', false],
+  ['exists with two conditions', true],
+])('evaluates a filter whose key a record has only if a match needs more than that: %s', (kind, isEvaluated) => {
+  const filters = filtersOf('cel', KINDS.cel![kind]!, FILTERS);
+  const program = compileProgram(filters, KERNEL_ENGINE.programInputs(DEFAULT_LIMITS));
+  for (const filter of filters.keys()) program.setActive(filter, true);
+  const records = bareRecords([Buffer.from(JSON.stringify(documentOf(WANTED)))]);
+  beginStaged(program, KERNEL_ENGINE, stageBatch(KERNEL_ENGINE, records, [new Uint8Array(0)]), 0);
+  expect(program.select()).toBe(1);
+  expect(verdictOf(program.evaluate(WANTED))).toBe(SELECTED);
+  expect(program.work > 0).toBe(isEvaluated);
 });
 
 it('builds the index in a number of steps that grows like the number of filters', () => {
