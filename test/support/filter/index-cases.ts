@@ -110,7 +110,11 @@ export const INDEX_CASES: readonly IndexCase[] = [
   cel('an empty list, of which all elements match', (n) => `l.all(x, x == "v${n}")`, json({ l: [] }), 'selected'),
   cel(
     'a fault before the operand of `||` whose key the record has',
-    (n) => `list.exists(i, s.lowerAscii() == "${n}") || tenant == "t${n}"`,
+    (n) => {
+      const [loop, tenant] = [`list.exists(i, s.lowerAscii() == "${n}")`, `tenant == "t${n}"`];
+      // The first filter decides that the tenant is looked up first.
+      return n === 0 ? `${tenant} || ${loop}` : `${loop} || ${tenant}`;
+    },
     json({ list: zeros(1000), s: LONG_TEXT, tenant: 't3' }),
     'too_large',
   ),
@@ -120,6 +124,25 @@ export const INDEX_CASES: readonly IndexCase[] = [
     json({ l: ['v3', 'v3', 'v4'] }),
     'selected',
   ),
+  cel(
+    'the key of an operand of `||` that needs more',
+    (n) => `tenant == "t${n}" || (s.startsWith("a${n}.") && level != 1)`,
+    json({ tenant: 't4', s: 'a3.', level: 1 }),
+    'selected',
+  ),
+  cel(
+    'a bound between the two readings of a float',
+    (n) => `headers.n ${n % 2 === 0 ? '<' : '>'} 19.9899999${n}`,
+    FLOAT_RECORD,
+    'selected',
+  ),
+  {
+    name: 'the prefix of a glob, without its rest',
+    dialect: 'laser',
+    filterOf: (n) => laser({ text: { field: 's', kind: 'glob', pattern: `a${n}.*x*` } }),
+    record: json({ s: 'a3.b' }),
+    result: 'skipped',
+  },
   cel('a match among the keys of a map', (n) => `"k${n}" in m`, json({ m: { k3: 'v' } }), 'selected'),
   cel(
     'an address in one range with many spellings',
