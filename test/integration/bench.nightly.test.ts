@@ -80,7 +80,7 @@ it('the forms of a segment are compared', { timeout: BENCHMARKS_MS_MAX }, async 
 it('channels, scans, cel-go and event-ruler find the same matches', { timeout: BENCHMARKS_MS_MAX }, async () => {
   const args = ['--smoke', '--channels', '--against', ROOT];
   const { out } = await runBuilt([join(DIST, 'bench/server/inline/main.js'), ...args], BENCHMARKS_MS_MAX);
-  expect(tablesIn(out).map((rows) => rows.length)).toEqual([1, 10, 3]);
+  expect(tablesIn(out).map((rows) => rows.length)).toEqual([1, 12, 3]);
 });
 
 it('a quiet shard is timed alone and beside a greedy one', { timeout: BENCHMARKS_MS_MAX }, async () => {

@@ -106,7 +106,8 @@ async function compareKinds(run: ChannelRun, kinds: readonly FilterKind[]): Prom
       hasRuler && rules && startRuler(rules, batch.messages),
       other?.start({}).then((service) => matchByScans(other.name, service, batch)),
     ]);
-    if (ruler) logs.push(all(ruler).map((cost, round) => Math.log(cost / all(channel)[round]!)));
+    if (ruler && kind.reshape === undefined)
+      logs.push(all(ruler).map((cost, round) => Math.log(cost / all(channel)[round]!)));
     printRow([
       kind.name,
       ...[sparse, channel, ruler].map((costs) => medianOf(all(costs, RECORDS), 1)),
@@ -162,7 +163,8 @@ function createBatch(
     offsets: messages.flatMap((message, offset) => (kind.matches(n, message) ? offset : [])),
   })).filter(({ offsets }) => offsets.length > 0);
   const texts = Array.from({ length: filters }, (_, n) => kind.cel(n));
-  return { batch: { filters: texts, messages: messages.map((one) => JSON.stringify(one)), inFlight }, expected };
+  const sent = messages.map((one, offset) => JSON.stringify(kind.reshape?.(one, offset) ?? one));
+  return { batch: { filters: texts, messages: sent, inFlight }, expected };
 }
 
 /** Returns undefined for a side that is left out. */

@@ -1,4 +1,5 @@
 /** Subscribers' filters of several kinds, in CEL, as event-ruler's rules and in plain JavaScript, with their messages. */
+import { webhooksDataset } from '../../../test/support/datasets/webhooks.js';
 import { Seeded } from '../../../test/support/random/seeded.js';
 
 export interface Message {
@@ -19,12 +20,23 @@ export interface FilterKind {
   /** Absent if event-ruler can't express the filter. */
   rule?(n: number): object;
   matches(n: number, message: Message): boolean;
+  /** Returns what is sent for the message at this offset, if that has another shape. */
+  reshape?(message: Message, offset: number): object;
 }
 
 const REGIONS = ['east', 'west', 'north'];
 
 /** Subscriber `n` has the addresses from `4096 * n` on, in 10.0.0.0/8. */
 const subnetOf = (n: number): string => `10.${n >> 4}.${(n & 15) << 4}.0/20`;
+
+const TAG: FilterKind = {
+  name: 'a tag',
+  cel: (n) => `"x${n}" in tags`,
+  rule: (n) => ({ tags: [`x${n}`] }),
+  matches: (n, { tags }) => tags.includes(`x${n}`),
+};
+
+const WEBHOOKS = webhooksDataset();
 
 export const FILTER_KINDS: readonly FilterKind[] = [
   {
@@ -57,12 +69,7 @@ export const FILTER_KINDS: readonly FilterKind[] = [
     rule: (n) => ({ $or: [{ tenant: [`t${n}`] }, { user: { name: [`U${n}`] } }] }),
     matches: (n, { tenant, user }) => tenant === `t${n}` || user.name === `U${n}`,
   },
-  {
-    name: 'a tag',
-    cel: (n) => `"x${n}" in tags`,
-    rule: (n) => ({ tags: [`x${n}`] }),
-    matches: (n, { tags }) => tags.includes(`x${n}`),
-  },
+  TAG,
   {
     name: 'a field of a list element',
     cel: (n) => `items.exists(i, i.sku == "S-${n}")`,
@@ -85,6 +92,15 @@ export const FILTER_KINDS: readonly FilterKind[] = [
     name: 'one of 64 regexes, and a range',
     cel: (n) => `path.matches("^/v1/[a-z]+/${n % 64}/") && level >= ${100 * n} && level < ${100 * n + 10_000}`,
     matches: (n, { path, level }) => level >= 100 * n && level < 100 * n + 10_000 && path.includes(`/${n % 64}/`),
+  },
+  { ...TAG, name: 'a tag, in messages of 50 bytes', reshape: ({ score, tags }) => ({ score, tags }) },
+  {
+    ...TAG,
+    name: 'a tag, in one of ten messages with a webhook',
+    reshape: ({ tags }, offset) => ({
+      event: offset % 10 === 0 ? JSON.parse(Buffer.from(WEBHOOKS.record(offset).payload).toString()) : null,
+      tags,
+    }),
   },
 ];
 
