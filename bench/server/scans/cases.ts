@@ -3,6 +3,7 @@ import { closeSync, openSync, writeFileSync } from 'node:fs';
 import { kafkaBatch } from '../../../test/support/kafka/kafka-writer.js';
 import { type Condition, formatExpression } from '../../support/databases.js';
 import type { Dataset } from '../../../test/support/datasets/dataset.js';
+import { eventsDataset } from '../../../test/support/datasets/events.js';
 import { IRREGULAR } from '../../../test/support/datasets/irregular.js';
 import { encodeCbor } from '../../../test/support/datasets/orbit-codecs.js';
 import { orbitDataset } from '../../../test/support/datasets/orbit.js';
@@ -81,6 +82,7 @@ function peerCase(file: DataFile, title: string, ...condition: Condition): ScanC
 const ORBIT_LINES = linesFile(orbitDataset(), 1660);
 const ORDER_LINES = linesFile(ORDERS, ORDERS_PER_MB);
 const SMALL_LINES = linesFile(SMALL, 10_500);
+const EVENT_LINES = linesFile(eventsDataset(), 2500);
 const ORDER_BATCHES = kafkaFile('json', (order) => Buffer.from(JSON.stringify(order)));
 const EQUALITY = 'channel == "partner"';
 /** It selects the same records as the equality, but has no text that the prefilter could search for. */
@@ -97,6 +99,8 @@ export const SCAN_CASES: readonly ScanCase[] = [
   peerCase(SMALL_LINES, 'common equality', 'site', '==', 'hall-17'),
   scanCase(ORDER_LINES, 'three times !=', INEQUALITIES),
   scanCase(linesFile(IRREGULAR, 2200), 'equality', EQUALITY),
+  scanCase(EVENT_LINES, 'equality', EQUALITY),
+  scanCase(EVENT_LINES, 'three times !=', INEQUALITIES),
   scanCase(ORDER_BATCHES, 'equality', EQUALITY),
   scanCase(ORDER_BATCHES, 'two nested equalities', 'shipping.city == "Porto" && payment.provider == "invoice"'),
   scanCase(ORDER_BATCHES, 'three times !=', INEQUALITIES),
