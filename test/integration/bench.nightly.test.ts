@@ -113,6 +113,17 @@ it.for([[], ['--one-view']])(
   },
 );
 
+it('every feature gives the same answer in two builds', { timeout: BENCHMARKS_MS_MAX }, async () => {
+  const args = ['--smoke', '--size', 'small', '--against', ROOT];
+  const { out } = await runBuilt([join(DIST, 'bench/features/main.js'), ...args], BENCHMARKS_MS_MAX);
+  const [rows] = tablesIn(out);
+  expect(rows!.length).toBeGreaterThan(90);
+  for (const row of rows!) expect(row).toMatch(/ \| \d+\.\d\d \| [\da-f]{8} \|$/);
+  const ratios = rows!.map((row) => Number(row.split(' | ')[5])).filter((ratio) => !Number.isNaN(ratio));
+  expect(ratios.length).toBeGreaterThan(20);
+  expect(ratios).toEqual(ratios.toSorted((a, b) => b - a));
+});
+
 it('a case is profiled', async () => {
   const args = ['document records', '--engine', 'walker', '--seconds', '0.1'];
   const { out } = await runBuilt([join(DIST, 'bench/profile.js'), ...args]);
