@@ -373,16 +373,23 @@ export class TermCells {
     this.poolBytes = new Uint8Array(pool.buffer);
   }
 
-  /** Returns the key's bucket in an object's table, or the empty one where it would go, with the hash filled in. */
-  private bucketOf(index: number, key: Operand): number {
+  /**
+   * Returns the key's bucket in an object's table, or the empty one where it would go, with the hash filled in. Only the
+   * first key with some quick hash is stored under it. The others get a full hash, so a search compares at most two keys.
+   */
+  private bucketOf(index: number, key: Operand, mayBeQuick = true): number {
     const { pool } = this;
+    const { kind, bytes, start, end } = key;
     const table = pool[index + TABLE]!;
     const mask = pool[index + PAST]! - table - 2;
-    const hash = key.kind === TEXT ? hashOfKey(key, mask) : key.number << 1;
+    const isQuick = mayBeQuick && mask < SMALL_TABLE_WORDS && isShortText(key);
+    const hash = isQuick ? quickHashOf(key) : kind === TEXT ? hashOf(bytes, start, end) | 0 : key.number << 1;
     for (let at = hash & mask; ; at = (at + 2) & mask) {
       const entry = pool[table + at]!;
       if (entry === 0) pool[table + at + 1] = hash;
-      if (entry === 0 || (pool[table + at + 1] === hash && this.hasKey(pool[entry]!, key))) return table + at;
+      else if (pool[table + at + 1] !== hash) continue;
+      if (entry === 0 || this.hasKey(pool[entry]!, key)) return table + at;
+      if (isQuick) return this.bucketOf(index, key, false);
     }
   }
 
@@ -398,11 +405,13 @@ export class TermCells {
   }
 }
 
-/** PERF: among a few short keys, collisions cost less than hashing every byte. */
-function hashOfKey({ bytes, start, end }: Operand, mask: number): number {
-  const length = end - start;
-  if (mask >= SMALL_TABLE_WORDS || length > SHORT_KEY_BYTES_MAX || length === 0) return hashOf(bytes, start, end) | 0;
-  return (length + 3 * bytes[start]! + 7 * bytes[end - 1]!) << 1;
+function isShortText({ kind, start, end }: Operand): boolean {
+  return kind === TEXT && end > start && end - start <= SHORT_KEY_BYTES_MAX;
+}
+
+/** PERF: a few short keys mostly differ in their length or their ends, which spares hashing every byte. */
+function quickHashOf({ bytes, start, end }: Operand): number {
+  return (end - start + 3 * bytes[start]! + 7 * bytes[end - 1]!) << 1;
 }
 
 /** Returns the byte length of a `bytes` value or a UUID's text that is stored as a list. 0 for any other list. */
