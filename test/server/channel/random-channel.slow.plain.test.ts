@@ -160,3 +160,16 @@ it('a batch whose matches span many slices gives each match once, in order', FUZ
   const expectedOf = (n: number) => totals.flatMap((total, at) => ((total ?? (n % 2) * 200) > n ? at : []));
   expect(matchesOf(reply)).toEqual(Object.fromEntries(ids.map((id, n) => [id, expectedOf(n)])));
 });
+
+it('long and non-ASCII ids and wide offsets come back unchanged in both encodings', async () => {
+  const channel = await openChannel(await serviceWith({ WINNOW_POOL_WORKERS: '2', WINNOW_SLICE_RECORDS_MAX: '3' }));
+  const ids = ['a'.repeat(31), 'a'.repeat(32), 'b'.repeat(64), 'aé', '😀'.repeat(9), '"\\', '__proto__'];
+  for (const [n, id] of ids.entries())
+    expect(await channel.send(add(id, `total >= ${n}`, { fault_policy: 'pass' }))).toMatchObject({ added: id });
+  const offsets = [7, 8, 16, 31, 32].flatMap((bits) => [2 ** bits - 1, 2 ** bits]).concat(2 ** 53 - 2);
+  const records = offsets.map((offset, at) => ({ offset, payload_text: at === 8 ? '{"total"' : `{"total":${at}}` }));
+  for (const encoding of ['json', 'msgpack'] as const) {
+    const reply = await channel.send({ records }, encoding);
+    expect(matchesOf(reply)).toEqual(Object.fromEntries(ids.map((id, n) => [id, offsets.slice(n)])));
+  }
+});
