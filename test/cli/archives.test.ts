@@ -6,7 +6,9 @@ import { gunzip } from '../../src/cli/input/gunzip.js';
 import { InputList } from '../../src/cli/input/list.js';
 import { type InputReader, readInput } from '../../src/cli/input/open.js';
 import { troubleText } from '../../src/cli/input/trouble.js';
+import { unzstd } from '../../src/cli/input/zstd.js';
 import { isGzipDirect } from '../../src/engine/segment/kafka/gzip.js';
+import { isZstdDirect } from '../../src/engine/segment/kafka/zstd.js';
 import { GZIP_ARCHIVES, ZSTD_ARCHIVES } from '../support/archives.js';
 import { newFolder, removeFolders, writeUnder } from '../support/scan/column-store.js';
 
@@ -45,13 +47,17 @@ describe.each([
   });
 });
 
-async function gunzipped(bytes: Buffer, openSteps?: () => undefined): Promise<{ text: string; trouble?: string }> {
+async function unpackedBy(
+  unpack: typeof gunzip,
+  bytes: Buffer,
+  openSteps?: () => undefined,
+): Promise<{ text: string; trouble?: string }> {
   async function* whole(): ByteChunks {
     yield bytes;
   }
   let text = '';
   try {
-    for await (const part of gunzip(inSteps(whole()), openSteps)) text += part.toString('latin1');
+    for await (const part of unpack(inSteps(whole()), openSteps)) text += part.toString('latin1');
     return { text };
   } catch (thrown) {
     return { text, trouble: troubleText(thrown) };
@@ -67,8 +73,17 @@ it.each([...Object.entries(GZIP_ARCHIVES), ...FLIPPED])(
   "the reused buffer gives the same bytes and message as Node's stream: %s",
   async (_, { bytes }) => {
     expect(isGzipDirect()).toBe(true);
-    const [direct, streamed] = [await gunzipped(bytes), await gunzipped(bytes, () => undefined)];
+    const [direct, streamed] = [await unpackedBy(gunzip, bytes), await unpackedBy(gunzip, bytes, () => undefined)];
     expect([direct.trouble, direct.text.length]).toEqual([streamed.trouble, streamed.text.length]);
     expect(direct.text === streamed.text).toBe(true);
+  },
+);
+
+// Node's stream gets steps of 1 KiB, so large files would take long.
+it.each(Object.entries(ZSTD_ARCHIVES).filter(([, { bytes }]) => bytes.length < 10_000))(
+  "Node's zstd stream gives the same text and message as the reused buffer: %s",
+  async (_, { bytes, text, trouble }) => {
+    expect(isZstdDirect()).toBe(true);
+    expect(await unpackedBy(unzstd, bytes, () => undefined)).toEqual({ text, trouble });
   },
 );

@@ -1,6 +1,6 @@
 /** Damaged and unusual gzip and zstd files, with the text that a command must find in each, and its message. */
 import { createHash } from 'node:crypto';
-import { gzipSync } from 'node:zlib';
+import { gzipSync, zstdCompressSync } from 'node:zlib';
 
 export interface Archive {
   readonly bytes: Buffer;
@@ -91,6 +91,27 @@ export const ZSTD_ARCHIVES: Readonly<Record<string, Archive>> = {
   'cut in its checksum': { bytes: CHECKED.subarray(0, -1), text: CHECKED_TEXT, trouble: ZSTD_CUT },
   'a wrong checksum': { bytes: join(zstdFrame(FEW), flipped(CHECKED, -1)), text: FEW, trouble: ZSTD_DAMAGED },
   'trailing garbage': { bytes: join(zstdFrame(MANY), 'garbage'), text: MANY, trouble: ZSTD_DAMAGED },
+  'cut in a second magic number': {
+    bytes: join(CHECKED, CHECKED.subarray(0, 2)),
+    text: CHECKED_TEXT,
+    trouble: ZSTD_CUT,
+  },
+  'cut in a skippable frame': {
+    bytes: join(CHECKED, SKIPPABLE.subarray(0, -1)),
+    text: CHECKED_TEXT,
+    trouble: ZSTD_CUT,
+  },
+  'one stray byte': { bytes: join(CHECKED, '\n'), text: CHECKED_TEXT, trouble: ZSTD_DAMAGED },
+  'frames that state their size, in 1, 2 and 4 bytes': {
+    bytes: join(...[CHECKED_TEXT, FEW, FEW.repeat(200)].map((text) => zstdCompressSync(text))),
+    text: CHECKED_TEXT + FEW.repeat(201),
+  },
+  'a dictionary': {
+    bytes: Buffer.from('28b52ffd015807010000', 'hex'),
+    text: '',
+    trouble: 'The zstd data needs a dictionary. Pipe it through `zstd -dc -D DICTIONARY`.',
+  },
+  'the largest window': { bytes: zstdFrame(FEW, 27), text: FEW },
   'a huge window': {
     bytes: zstdFrame(FEW, 30),
     text: '',

@@ -1,92 +1,85 @@
 /**
- * Unpacks a zstd stream with the original C library, compiled to WebAssembly (`zstddec`). The build that reads Kafka's
- * batches can't stream. We call the C functions directly, as the wrapper can't wait for input and ignores errors.
+ * Unpacks a zstd stream with Node's native library, which verifies checksums and refuses windows over 128 MiB.
  *
- * The library verifies checksums, and bounds its memory by refusing windows over 128 MiB.
- *
- * Node's native zstd is faster, but turns some damage into wrong bytes (`segment/kafka/zstd.ts`). A frame's checksum
- * comes at its end, when records with such bytes would already have been printed.
+ * Node silently ignores bytes after a frame, and a file that ends within the magic number of a further frame. It also
+ * drops the output of sound frames if a later frame in the same call is damaged. So this file follows the headers of
+ * frames and blocks itself (`segment/kafka/zstd-frame.ts` has their grammar), and gives Node one frame at a time.
  */
-import { ZSTDDecoder } from 'zstddec/stream';
+import { createZstdDecompress } from 'node:zlib';
 import { refuse } from '../../core/error-codes.js';
-import { STEP_BUFFERS } from './buffer-pool.js';
-import { STEP_BYTES } from './limits.js';
+import { openUnzstdSteps } from '../../engine/segment/kafka/zstd.js';
+import { frameFields } from '../../engine/segment/kafka/zstd-frame.js';
 import type { ByteChunks } from './bytes.js';
+import { DirectInflater, type Inflater, StreamInflater } from './inflater.js';
+import { STEP_BYTES } from './limits.js';
 
-interface Library {
-  readonly memory: WebAssembly.Memory;
-  malloc(length: number): number;
-  free(at: number): void;
-  ZSTD_createDCtx(): number;
-  ZSTD_freeDCtx(context: number): void;
-  /** Returns 0 at the end of a frame, more inside one, or a negative error code. */
-  ZSTD_decompressStream(context: number, output: number, input: number): number;
-}
-
-const ERRORS: Readonly<Record<number, string>> = {
-  16: 'needs a window over 128 MiB. Pipe it through `zstd -dc --long=31`',
-  32: 'needs a dictionary. Pipe it through `zstd -dc -D DICTIONARY`',
-  64: 'needs more memory than is free',
+const ERRORS: Readonly<Record<string, string>> = {
+  ZSTD_error_frameParameter_windowTooLarge: 'needs a window over 128 MiB. Pipe it through `zstd -dc --long=31`',
+  ZSTD_error_dictionary_wrong: 'needs a dictionary. Pipe it through `zstd -dc -D DICTIONARY`',
+  ZSTD_error_memory_allocation: 'needs more memory than is free',
 };
 
-/** The input and the output are each described by three words: address, size and position. */
-const DESCRIPTION_BYTES = 12;
+/** Node's stream keeps a step's whole output. Four bytes unpack to at most 128 KiB, so one step gives at most 32 MiB. */
+const STREAM_STEP_BYTES = 1024;
 
-let library: Library;
-
-class Loader extends ZSTDDecoder {
-  /** The package calls this once, and unbound. */
-  override ['_init'](loaded: { readonly instance: WebAssembly.Instance }): void {
-    super['_init'](loaded);
-    library = loaded.instance.exports as unknown as Library;
-  }
-}
-
-/** PERF: if there is a `fetch`, the package decodes its own base64 with it, which loads Node's whole HTTP client. */
-function loadLibrary(): Promise<void> {
-  const descriptor = Object.getOwnPropertyDescriptor(globalThis, 'fetch');
-  // The package checks for `fetch` synchronously, so no other code runs while it is missing.
-  Reflect.deleteProperty(globalThis, 'fetch');
+/** Refuses a stream that is cut off or damaged. `openSteps` is given only by tests. */
+export async function* unzstd(source: ByteChunks, openSteps: typeof openUnzstdSteps = openUnzstdSteps): ByteChunks {
+  const steps = openSteps();
+  const inflater: Inflater =
+    steps === undefined
+      ? new StreamInflater(createZstdDecompress())
+      : new DirectInflater(steps, { fillsBuffer: false });
+  const stepBytes = steps === undefined ? STREAM_STEP_BYTES : STEP_BYTES;
+  const frames = new FrameEnds();
   try {
-    return new Loader().init();
-  } finally {
-    if (descriptor !== undefined) Object.defineProperty(globalThis, 'fetch', descriptor);
-  }
-}
-
-export async function* unzstd(source: ByteChunks): ByteChunks {
-  await loadLibrary();
-  const context = library.ZSTD_createDCtx();
-  const described = library.malloc(2 * (DESCRIPTION_BYTES + STEP_BYTES));
-  const input = described + 2 * DESCRIPTION_BYTES;
-  const output = input + STEP_BYTES;
-  // Any call may grow the WebAssembly memory, which detaches all typed arrays over it. So make a new one each time.
-  const words = (): Uint32Array => new Uint32Array(library.memory.buffer, described, 6);
-  const buffer = STEP_BUFFERS.take();
-  let status = 0;
-  function* step(part: Buffer): Generator<Buffer> {
-    new Uint8Array(library.memory.buffer).set(part, input);
-    let read = 0;
-    let written = 0;
-    while (read < part.length || (written === STEP_BYTES && status > 0)) {
-      words().set([input, part.length, read, output, STEP_BYTES, 0]);
-      status = library.ZSTD_decompressStream(context, described + DESCRIPTION_BYTES, described);
-      if (status < 0) refuse('source_corrupt', `The zstd data ${ERRORS[-status] ?? 'is damaged'}.`);
-      read = words()[2]!;
-      written = words()[5]!;
-      // The output is copied, because another stream may grow the memory while our consumer reads.
-      yield buffer.subarray(0, Buffer.from(library.memory.buffer, output, written).copy(buffer));
-    }
-  }
-  try {
-    if (context === 0 || described === 0) refuse('too_large', `The zstd data ${ERRORS[64]}.`);
+    let fed = 0;
     for await (const bytes of source) {
-      for (let at = 0; at < bytes.length; at += STEP_BYTES) yield* step(bytes.subarray(at, at + STEP_BYTES));
+      for (let at = 0; at < bytes.length;) {
+        const part = frames.take(bytes.subarray(at, at + stepBytes - (at % stepBytes)));
+        yield* inflater.step(part);
+        at += part.length;
+        fed += part.length;
+        const { failure, bytesRead } = inflater;
+        if (failure !== undefined || bytesRead < fed)
+          refuse('source_corrupt', `The zstd data ${ERRORS[failure?.code ?? ''] ?? 'is damaged'}.`);
+      }
     }
-    if (status > 0) refuse('source_corrupt', 'The zstd data is cut off.');
+    if (frames.isInFrame) refuse('source_corrupt', 'The zstd data is cut off.');
   } finally {
-    STEP_BUFFERS.giveBack(buffer);
-    library.free(described);
-    library.ZSTD_freeDCtx(context);
+    inflater.close();
+  }
+}
+
+/** Finds where frames end, in bytes that arrive in parts. */
+class FrameEnds {
+  private fields: ReturnType<typeof frameFields> | undefined;
+  /** The bytes that the current field still lacks. */
+  private lacking = 0;
+  /** The first bytes of the current field, as a number, and how many those are. */
+  private value = 0;
+  private valueBytes = 0;
+
+  get isInFrame(): boolean {
+    return this.fields !== undefined;
+  }
+
+  /** Returns the start of `bytes`, as far as it belongs to one frame. */
+  take(bytes: Buffer): Buffer {
+    this.fields ??= frameFields();
+    for (let at = 0; ;) {
+      const end = Math.min(at + this.lacking, bytes.length);
+      this.lacking -= end - at;
+      for (; at < end && this.valueBytes < 4; at++) this.value += bytes[at]! * 256 ** this.valueBytes++;
+      at = end;
+      if (this.lacking > 0) return bytes;
+      const field = this.fields.next(this.value);
+      [this.value, this.valueBytes] = [0, 0];
+      if (field.done === true) {
+        if (!field.value) refuse('source_corrupt', 'The zstd data is damaged.');
+        this.fields = undefined;
+        return bytes.subarray(0, at);
+      }
+      this.lacking = field.value;
+    }
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Recognises an ordinary zstd frame by its headers (RFC 8878): a single complete frame, without a dictionary, with a
- * window of at most 8 MiB. Numbers are little-endian.
+ * Reads the headers of zstd frames (RFC 8878). An ordinary frame is a single complete frame, without a dictionary, with
+ * a window of at most 8 MiB. Numbers are little-endian.
  *
  *     frame      = magic:u32 descriptor:u8 [window:u8] [dictionary] [content size] block+ [checksum:u32]
  *     descriptor = width of the content size:2 single segment:1 unused:1 reserved:1 checksum:1 dictionary:2
@@ -13,6 +13,8 @@
 import { readU32 } from '../little-endian.js';
 
 const MAGIC = 0xfd2f_b528;
+/** A skippable frame has this magic plus 0 to 15, a length of four bytes, and so many bytes. */
+const SKIPPABLE_MAGIC = 0x184d_2a50;
 /** The magic, two more bytes of header, and an empty block. */
 const FRAME_BYTES_MIN = 9;
 const SINGLE_SEGMENT_BIT = 0x20;
@@ -35,7 +37,7 @@ export function ordinaryFrameBound(bytes: Uint8Array, start: number, end: number
   if ((descriptor & ODD_BITS) !== 0 || windowBytes > WINDOW_BYTES_MAX) return Infinity;
 
   const sizeAt = start + (hasWindow ? 6 : 5);
-  const sizeWidth = hasWindow && descriptor >> 6 === 0 ? 0 : 1 << (descriptor >> 6);
+  const sizeWidth = sizeWidthOf(descriptor);
   const bound = blocksBound(bytes, sizeAt + sizeWidth, (descriptor & CHECKSUM_BIT) === 0 ? end : end - 4);
   if (sizeWidth === 0 || bound === Infinity) return bound <= windowBytes ? bound : Infinity;
   // A frame that states its size is decoded in one pass, without a window.
@@ -56,6 +58,33 @@ function blocksBound(bytes: Uint8Array, start: number, end: number): number {
     if ((header & 1) === 1) return at === end ? bound : Infinity;
   }
   return Infinity;
+}
+
+/**
+ * Follows any frame of a stream. Yields the length of each field, and takes the number in that field's first four bytes.
+ * Returns at the frame's end, or with false after a wrong magic.
+ */
+export function* frameFields(): Generator<number, boolean, number> {
+  const magic = yield 4;
+  if (magic - (magic % 16) === SKIPPABLE_MAGIC) {
+    yield yield 4;
+    return true;
+  }
+  if (magic !== MAGIC) return false;
+  const descriptor = yield 1;
+  const hasWindow = (descriptor & SINGLE_SEGMENT_BIT) === 0;
+  yield Number(hasWindow) + ((1 << (descriptor & 3)) >> 1) + sizeWidthOf(descriptor);
+  for (let header = 0; (header & 1) === 0;) {
+    header = yield 3;
+    yield ((header >> 1) & 3) === RUN_BLOCK ? 1 : header >> 3;
+  }
+  if ((descriptor & CHECKSUM_BIT) !== 0) yield 4;
+  return true;
+}
+
+/** The bytes of the content size. */
+function sizeWidthOf(descriptor: number): number {
+  return (descriptor & SINGLE_SEGMENT_BIT) === 0 && descriptor >> 6 === 0 ? 0 : 1 << (descriptor >> 6);
 }
 
 function readNumber(bytes: Uint8Array, at: number, width: number): number {

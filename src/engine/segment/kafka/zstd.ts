@@ -3,14 +3,14 @@
  * (`zlib-handle.ts`). All other cases fall back to WebAssembly.
  *
  * The native library's fast Huffman decoder doesn't check where its input ends. So it turns some flipped bits into wrong
- * bytes, where the WebAssembly build reports damage. It therefore gets only bytes that have passed a checksum.
+ * bytes, where the WebAssembly build reports damage. So `unpackZstd` gives it only bytes that have passed a checksum.
  */
 import type { Transform } from 'node:stream';
 import type * as Zlib from 'node:zlib';
 import { lazyModule } from '../../../core/lazy-module.js';
 import type { FrameFault } from '../frame.js';
 import { KEPT_BYTES_MAX, type UnpackedBytes } from '../unpacked-bytes.js';
-import { DECLINED, ZlibHandle } from './zlib-handle.js';
+import { DECLINED, ZlibHandle, type ZlibSteps } from './zlib-handle.js';
 import { ordinaryFrameBound } from './zstd-frame.js';
 import { dropOversizedWasm, packZstdInWasm, unpackZstdInWasm } from './zstd-wasm.js';
 
@@ -26,6 +26,11 @@ const packers: ZlibHandle[] = [];
 /** True if the handle for unpacking has passed its self-test. */
 export function isZstdDirect(): boolean {
   return unpacker.isUsable;
+}
+
+/** Returns a context that unpacks one zstd stream, or undefined if the handle has failed its self-test. */
+export function openUnzstdSteps(): ZlibSteps | undefined {
+  return unpacker.openSteps();
 }
 
 /** Unpacks all frames of `bytes[start, end)`, to `bytesMax` bytes at most. `isIntact` says that they passed a checksum. */
