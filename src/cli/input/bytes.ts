@@ -6,7 +6,7 @@ import { setImmediate } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { refuse } from '../../core/error-codes.js';
 import type { SegmentSource } from '../../engine/source/segment-source.js';
-import { STEP_BUFFERS } from './buffer-pool.js';
+import { CHUNK_BUFFERS, STEP_BUFFERS } from './buffer-pool.js';
 import { CHUNK_BYTES, STEP_BYTES } from './limits.js';
 
 /**
@@ -35,13 +35,22 @@ async function streamOf(path: string): Promise<Readable> {
  */
 export async function* bytesFrom(file: SegmentSource, start: number): ByteChunks {
   for (let position = start; ;) {
-    const scratch = Buffer.allocUnsafe(Math.min(Math.max(position - start, STEP_BYTES), CHUNK_BYTES));
-    const length = file.read(position, scratch, 0, scratch.length);
-    if (length === 0 && position < file.length)
-      refuse('source_changed', 'The file became shorter while it was read, so some of its records were not searched.');
-    if (length === 0) return;
-    position += length;
-    yield scratch.subarray(0, length);
+    const wanted = Math.min(Math.max(position - start, STEP_BYTES), CHUNK_BYTES);
+    const pool = wanted > STEP_BYTES ? CHUNK_BUFFERS : STEP_BUFFERS;
+    const buffer = pool.take();
+    try {
+      const length = file.read(position, buffer, 0, wanted);
+      if (length === 0 && position < file.length)
+        refuse(
+          'source_changed',
+          'The file became shorter while it was read, so some of its records were not searched.',
+        );
+      if (length === 0) return;
+      position += length;
+      yield buffer.subarray(0, length);
+    } finally {
+      pool.giveBack(buffer);
+    }
   }
 }
 
