@@ -108,6 +108,8 @@ export interface KernelExports {
   beginJsonValue(start: number): void;
   /** Writes that value's next cells to PART, for cell `base` of a tape. Returns how many, or 0 after the last. */
   writeJsonTapePart(base: number): number;
+  /** For cutting JSON text into records: see `workers/kernel/json/json-cut.ts`. */
+  cutJson(start: number, end: number, maxDepth: number): number;
   /** For rewriting JSON: see `workers/kernel/json/json-skips.ts`. `mapJson` returns 1 or 0. */
   mapJson(start: number, end: number, maxDepth: number, isLenientJson: boolean): number;
   skipJsonValue(start: number): number;

@@ -78,6 +78,7 @@ export { crc32c } from './crc32c';
 export { readFrames } from './frames';
 export { readHeader, readHeaders } from './headers';
 export { walkJson } from './json/json';
+export { cutJson } from './json/json-cut';
 export { mapJson, skipJsonMembers, skipJsonValue } from './json/json-skips';
 export { beginJsonValue, writeJsonTape, writeJsonTapePart } from './json/json-tape';
 export { unescapeJson } from './json/json-unescape';

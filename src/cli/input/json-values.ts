@@ -6,11 +6,16 @@
  * reading ends there. The exception is a JSON text sequence (RFC 7464), which marks where the next record begins.
  *
  * What lies around the records, such as the brackets of a split array, is checked in the same way, but isn't kept.
+ *
+ * PERF: the kernel copies each record that is a valid object or array and has arrived whole (`json-cutter.ts`).
  */
+import { copyBytes } from '../../core/copy-bytes.js';
 import { refuse } from '../../core/error-codes.js';
 import { FRAME_BYTES_MAX } from '../../core/limits/limits.js';
+import { SharedBuffer } from './buffer-pool.js';
 import type { ByteChunks } from './bytes.js';
 import type { EachWalk } from './each-walk.js';
+import { CUT_DEPTH_MAX, JsonCutter } from './json-cutter.js';
 import { LINE_FEED, LineChunk, type LineChunks, tooLongText } from './lines.js';
 
 /** `values`: each top-level value is a record. `elements`: top-level arrays are split too. `sequence`: RFC 7464. */
@@ -36,7 +41,7 @@ export class ValueSplitter {
   lines: number[] = [];
   /** The syntax or size error that ended the reading. */
   failure: string | undefined;
-  private readonly form: ValuesForm;
+  readonly form: ValuesForm;
   private readonly each: EachWalk | undefined;
   private line = 1;
   private starts: number[] = [];
@@ -77,16 +82,21 @@ export class ValueSplitter {
     return this.starts.length > 1 && this.out[0] === OPEN_OBJECT && this.out[this.starts[1]!] === OPEN_OBJECT;
   }
 
-  push(bytes: Buffer): void {
+  /** The records are the same with and without a `cutter`. */
+  push(bytes: Buffer, cutter?: JsonCutter): void {
     // Worst case: each byte is followed by a line feed, plus one line feed for a number that was still open.
     const capacityNeeded = this.length + 2 * bytes.length + 1;
     if (capacityNeeded > this.out.length)
       this.out = Buffer.concat([this.out.subarray(0, this.length)], capacityNeeded + this.length);
+    cutter?.load(bytes);
     for (let at = 0; at < bytes.length && this.failure === undefined; at++) {
       if (this.inside === 'string') at = this.copyText(bytes, at);
       if (at === bytes.length) break;
+      const wasKeeping = this.isKeeping;
       this.step(bytes[at]!);
       if (bytes[at] === LINE_FEED) this.line += 1;
+      else if (cutter !== undefined && !wasKeeping && this.isKeeping && this.closers.length > this.outerLevels)
+        at = this.cutRecord(cutter, at);
     }
   }
 
@@ -100,7 +110,10 @@ export class ValueSplitter {
   *take(firstOffset: number): Generator<LineChunk> {
     const { out, start, lines, starts } = this;
     if (lines.length > 0) {
-      const chunk = new LineChunk(Buffer.from(out.subarray(0, start)), firstOffset, lines, starts);
+      const shared = SharedBuffer.take(start);
+      const chunk = new LineChunk(shared?.bytes ?? Buffer.allocUnsafe(start), firstOffset, lines, starts);
+      copyBytes(out.subarray(0, start), chunk.bytes, 0);
+      if (shared !== undefined) chunk.release = shared.hold();
       out.copyWithin(0, start, this.length);
       [this.length, this.start, this.lines, this.starts] = [this.length - start, 0, [], []];
       yield chunk;
@@ -112,6 +125,20 @@ export class ValueSplitter {
     if (this.length - this.start > FRAME_BYTES_MAX)
       this.failure = tooLongText(this.startLine, this.each ? undefined : this.out.subarray(this.start));
     return this.failure !== undefined;
+  }
+
+  /** Finishes the record that opens at `from`, if the kernel accepts it. Returns the position of the last byte read. */
+  private cutRecord(cutter: JsonCutter, from: number): number {
+    const end = this.outerLevels + CUT_DEPTH_MAX <= NESTING_MAX ? cutter.cut(from) : 0;
+    if (end === 0) return from;
+    const { value } = cutter;
+    this.out.set(value, this.start);
+    this.length = this.start + value.length;
+    this.line += cutter.lineFeeds;
+    this.closers.pop();
+    this.expected = 'a value';
+    this.endValue();
+    return end - 1;
   }
 
   /** Copies up to the next byte that means something in a string, and returns its position. */
@@ -232,8 +259,10 @@ export async function* valueChunks(
   isSealed: boolean,
 ): LineChunks {
   let offset = baseOffset;
+  // In a sequence, reading goes on after a broken record, and the kernel would search far for the end of each.
+  const cutter = splitter.form === 'sequence' ? undefined : await JsonCutter.open();
   for await (const bytes of source) {
-    splitter.push(bytes);
+    splitter.push(bytes, cutter);
     const count = splitter.lines.length;
     yield* splitter.take(offset);
     offset += count;

@@ -162,14 +162,7 @@ export function mapPayload(start: usize, end: usize, maxDepth: i32, isLenientJso
     before = d;
 
     // `strings` covers each string's opening quote and contents.
-    let strings = quotes;
-    strings ^= strings << 1;
-    strings ^= strings << 2;
-    strings ^= strings << 4;
-    strings ^= strings << 8;
-    strings ^= strings << 16;
-    strings ^= strings << 32;
-    strings ^= stringCarry;
+    const strings = inline.always(prefixXor(quotes)) ^ stringCarry;
     stringCarry = <u64>(<i64>strings >> 63);
     const outside = ~(strings | quotes);
     const opensString = quotes & strings;
@@ -347,6 +340,16 @@ function plainText(at: usize, end: usize, row: usize): usize {
   return at;
 }
 
+/** Sets each bit that has an odd number of set bits at or below it. */
+export function prefixXor(bits: u64): u64 {
+  bits ^= bits << 1;
+  bits ^= bits << 2;
+  bits ^= bits << 4;
+  bits ^= bits << 8;
+  bits ^= bits << 16;
+  return bits ^ (bits << 32);
+}
+
 export function isSpace(byte: u32): bool {
   return byte == 0x20 || byte == 0x0a || byte == 0x0d || byte == 0x09;
 }
@@ -387,7 +390,7 @@ function isRare(bytes: v128): v128 {
 }
 
 /** Collects the top bit of each byte in a block. */
-function signs(a: v128, b: v128, c: v128, d: v128): u64 {
+export function signs(a: v128, b: v128, c: v128, d: v128): u64 {
   const low = <u32>i8x16.bitmask(a) | ((<u32>i8x16.bitmask(b)) << 16);
   const high = <u32>i8x16.bitmask(c) | ((<u32>i8x16.bitmask(d)) << 16);
   return <u64>low | ((<u64>high) << 32);
