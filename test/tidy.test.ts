@@ -131,7 +131,6 @@ const LIBRARY_HOME: Record<string, string> = {
   'close-with-grace': 'cli',
   'cbor-x': 'api',
   commander: 'cli',
-  zstddec: 'cli',
   fastify: 'http',
   jose: 'http',
   'lz4-napi': 'segment',
