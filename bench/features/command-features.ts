@@ -160,7 +160,7 @@ export const COMMAND_FEATURES: readonly Feature[] = [
     [TOPICS.msgpack, '--codec', 'msgpack', '--json'],
     PRINT_LINES,
     sameLineCount,
-    FEWER_RECORDS,
+    30_000,
   ),
   printing(
     '--keep',

@@ -202,6 +202,8 @@ export const SERVICE_FEATURES: readonly Feature[] = [
     "search for the console's counts of five fields",
     search({ ...ALL, every_ms: 60_000, count_each: COUNTED_PATHS }),
     warmDuckdb(countBy(`GROUPING SETS (${[MINUTE, ...COUNTED_PATHS]})`)),
+    undefined,
+    FEWER_RECORDS,
   ),
   feature(
     'search with histogram',
