@@ -40,7 +40,7 @@ function defineObject(plan: Random, count: number, absentShare: number, mayNest:
 }
 
 /** The members of a kind are in `data`. The `channel` of 1 % is `partner`. */
-export function eventsDataset({ kindCount = 40, absentShare = 0.2 } = {}): Dataset {
+export function eventsDataset({ kindCount = 36, absentShare = 0.1 } = {}): Dataset {
   const random = new Random();
   const kinds = Array.from({ length: kindCount }, (_, kind) => {
     random.place(~SEED, kind);
