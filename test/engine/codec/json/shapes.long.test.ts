@@ -1,6 +1,10 @@
 /** The kernel's JSON shape cache changes no result, and one program's data doesn't take the fast path from another. */
 import { describe, expect, it } from 'vitest';
 import { runShapeDifferential, ShapeReader } from '../../../support/codec/shape-differential.js';
+import { eventsDataset } from '../../../support/datasets/events.js';
+import { orbitDataset } from '../../../support/datasets/orbit.js';
+import { ORDERS } from '../../../support/datasets/orders.js';
+import { webhooksDataset } from '../../../support/datasets/webhooks.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../../../support/fuzz-mode.js';
 import { newKernel } from '../../../support/kernel.js';
 
@@ -22,6 +26,8 @@ function countHits(reader: ShapeReader, count: number, record: (index: number) =
   for (let index = 0; index < count; index++) reader.check(Buffer.from(record(index)));
   return [reader.walkerHits - walkerHits, reader.prefilterHits - prefilterHits];
 }
+
+const textsOf = (dataset) => (index) => Buffer.from(dataset.record(index).payload).toString();
 
 describe('the JSON shape cache', FUZZ_SUITE, () => {
   it('gives the reasons and slots of the decoder for random and damaged records, and answers most valid ones', () => {
@@ -53,6 +59,26 @@ describe('the JSON shape cache', FUZZ_SUITE, () => {
     }
     countHits(irregular, 20, () => `["${'x'.repeat(1_000_000)}"]`);
     expect(countHits(irregular, 10, order)).toEqual([10, 10]);
+  });
+
+  it.each([
+    ['orders', ORDERS, 1000],
+    ['records with shuffled keys', orbitDataset(), 4000],
+    ['webhooks, which take long to learn', webhooksDataset(), 300],
+    ['many kinds of event without optional members', eventsDataset({ absentShare: 0 }), 2000],
+  ])('keeps filling the slots of %s', (_, dataset, count) => {
+    expect(countHits(new ShapeReader(kernel, [['id']]), count, textsOf(dataset))[0]).toBe(count);
+  });
+
+  it('pauses for many kinds of event with optional members, and forgets them when the topic changes', () => {
+    const reader = new ShapeReader(kernel, [['id']]);
+    const many = textsOf(eventsDataset({ absentShare: 0.2 }));
+    countHits(reader, 1000, many);
+    expect(countHits(reader, 10, many)).toEqual([0, 0]);
+    countHits(reader, 20, () => `["${'x'.repeat(1_000_000)}"]`);
+    // Behind the old kinds' steps, these two would take so long to find that the cache would pause again.
+    const few = (index) => JSON.stringify({ ...JSON.parse(many(index)), data: { [`new_${index % 2}`]: 'text' } });
+    expect(countHits(reader, 2000, few)).toEqual([2000, 2000]);
   });
 
   it('learns again after thousands of other programs have filled the cache', () => {

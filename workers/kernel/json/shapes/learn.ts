@@ -35,8 +35,11 @@ import {
 
 /** Room for a few long keys, or for the indentation of a dozen closing brackets. */
 const TEXT_BYTES_MAX: usize = 512;
-/** The steps of a path are tried one by one. A full list starts again, so that old shapes make room for new ones. */
-const STEPS_PER_PATH_MAX: u32 = 32;
+/**
+ * A full list starts again, so that old shapes make room for new ones. There is room for 40 kinds of event in one
+ * envelope, each of which can begin with three different members.
+ */
+const STEPS_PER_PATH_MAX: u32 = 128;
 
 /**
  * The actions (`fill-slots.ts`) of the current step. It can close 127 containers, open as many, and reach one scalar.
@@ -60,8 +63,10 @@ export function learnStep(path: usize, start: usize, end: usize, depthMax: i32):
   const step = isRoot(path) ? parseToValue(path, depthMax) : parseAfterValue(path, depthMax);
   if (step == 0) return 0;
   const count = load<u32>(path, STEP_COUNT) % STEPS_PER_PATH_MAX;
-  if (count != 0) store<u32>(step, load<u32>(path, FIRST_STEP), ALTERNATIVE);
-  store<u32>(path, step, FIRST_STEP);
+  // PERF: a list is tried from its start, and common steps are usually learnt first. So a new step goes to the end.
+  let link = path + FIRST_STEP;
+  for (let before = count; before > 0; before--) link = load<usize>(link) + ALTERNATIVE;
+  store<u32>(link, step);
   store<u32>(path, count + 1, STEP_COUNT);
   return step;
 }

@@ -63,12 +63,18 @@ const PAUSE_BYTES: usize = 16;
 /** How many payloads were found valid, modulo 2^32. */
 const HITS: usize = 20;
 
-// Estimated costs. The unit is the time in which the bitmaps validate one byte, which is about 0.6 ns.
+// Estimated costs. The unit is the time in which the bitmaps validate one byte, which is about 0.6 ns. The
+// figures were fitted to timings, so that the sum exceeds the cost of the bitmaps for data on which the cache is slower.
 
 const STEP_COST: u32 = 7;
 /** The processor mispredicts a branch, and then each alternative is compared. */
-const WRONG_PREDICTION_COST: u32 = 20;
-const ALTERNATIVE_COST: u32 = 4;
+const WRONG_PREDICTION_COST: u32 = 16;
+/** If the right step has another kind than the predicted one, the processor mispredicts more branches. */
+const WRONG_KIND_COST: u32 = 60;
+const ALTERNATIVE_COST: u32 = 2;
+/** An alternative that comes later in its list than this is rarely in the processor's first cache, and costs more. */
+const NEAR_ALTERNATIVES: u32 = 12;
+const FAR_ALTERNATIVE_COST: u32 = 18;
 const UNUSUAL_SCALAR_COST: u32 = 24;
 const STRING_TURN_COST: u32 = 4;
 const LEARNING_COST: u32 = 128;
@@ -111,12 +117,14 @@ export function hasKnownShape(state: usize, start: usize, end: usize, depthMax: 
   if (length > PAYLOAD_BYTES_MAX) return false;
   if (load<u64>(state, GENERATION) != generation) startAfresh(state, wantsSlots);
   const isValid = inline.always(validate(load<usize>(state, START), start, end, depthMax));
-  // Finding the wanted values in the bitmaps costs about a third as much as making them.
-  const saved = isValid ? BITMAPS_START_COST + length + (wantsSlots ? length / 3 : 0) : 0;
+  // Finding the wanted values in the bitmaps costs up to half as much as making them.
+  const saved = isValid ? BITMAPS_START_COST + length + (wantsSlots ? length / 2 : 0) : 0;
   let loss = max(load<i32>(state, LOSS) + <i32>(cost + stringTurns * STRING_TURN_COST - saved), 0);
   if (loss > LOSS_MAX) {
     store<i32>(state, <i32>min(<u64>loss * PAUSE_FACTOR, <u64>i32.MAX_VALUE), PAUSE_BYTES);
     loss = 0;
+    // Start afresh after the pause. The data may have changed by then, and old steps would be tried before new ones.
+    store<u64>(state, 0, GENERATION);
   }
   store<i32>(state, loss, LOSS);
   store<u32>(state, load<u32>(state, HITS) + u32(isValid), HITS);
@@ -230,8 +238,8 @@ function followSteps(previous: usize, at: usize, end: usize): u32 {
     }
     spent += WRONG_PREDICTION_COST;
     let other = load<usize>(load<usize>(previous, TARGET), FIRST_STEP);
-    for (; other != 0; other = load<usize>(other, ALTERNATIVE)) {
-      spent += ALTERNATIVE_COST;
+    for (let tried: u32 = 0; other != 0; other = load<usize>(other, ALTERNATIVE)) {
+      spent += select(ALTERNATIVE_COST, FAR_ALTERNATIVE_COST, tried++ < NEAR_ALTERNATIVES);
       if (!inline.always(hasText(other, at))) continue;
       if (inline.always(suitsValue(load<u32>(other, KIND), load<u8>(at + load<usize>(other, LENGTH))))) break;
     }
@@ -239,6 +247,7 @@ function followSteps(previous: usize, at: usize, end: usize): u32 {
       stop = UNKNOWN_STEP;
       break;
     }
+    spent += select(0, WRONG_KIND_COST, load<u32>(other, KIND) == load<u32>(step, KIND));
     store<u32>(previous, other, PREDICTED);
   }
   cost += spent;
