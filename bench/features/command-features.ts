@@ -180,7 +180,6 @@ export const COMMAND_FEATURES: readonly Feature[] = [
     COUNT_LINES,
   ),
   feature('winnow fields', SAMPLE_RECORDS, winnow('fields', LINES), COUNT_LINES),
-  { name: 'start-up of winnow --help', job: winnow('--help'), peer: BARE_NODE },
   { name: 'start-up of winnow validate', job: winnow('validate', '--where', RARE), peer: BARE_NODE },
   { name: 'start-up of winnow grep', job: COUNT_LINES, peer: BARE_NODE },
 ];
