@@ -22,6 +22,7 @@ import { CborKernelWalker } from './cbor/kernel-walker.js';
 import { decodeJson } from './json/decode.js';
 import { JsonKernelWalker } from './json/kernel-walker.js';
 import { decodeMsgpackPayload } from './msgpack/decode.js';
+import { MsgpackWalker } from './msgpack/walker.js';
 import { unpackingDecoder } from './protobuf/any.js';
 import { describePath as describeProtobufPath } from './protobuf/describe-path.js';
 import { ProtobufKernelWalker } from './protobuf/kernel-walker.js';
@@ -56,7 +57,7 @@ type WalkerArguments = [paths: readonly Path[], limits: DecoderLimits];
 interface PlainRow {
   /** The simple JavaScript decoder, which builds the whole value. */
   readonly decode: PayloadDecoder;
-  /** The walker that uses the WebAssembly kernel. If a codec has no walker, `Adapter` runs `decode` instead. */
+  /** The walker that uses the WebAssembly kernel. Without a kernel, `Adapter` runs `decode` instead. */
   readonly KernelWalker?: new (kernel: Kernel, ...wanted: WalkerArguments) => PayloadWalker;
   /** A walker that needs no kernel. */
   readonly Walker?: new (...wanted: WalkerArguments) => PayloadWalker;
@@ -83,7 +84,7 @@ const TABLE = {
   json: { decode: decodeJson, KernelWalker: JsonKernelWalker },
   cbor: { decode: decodeCbor, KernelWalker: CborKernelWalker },
   text: { decode: decodeText, Walker: TextWalker },
-  msgpack: { decode: decodeMsgpackPayload },
+  msgpack: { decode: decodeMsgpackPayload, Walker: MsgpackWalker },
   avro: {
     compilers: { avro: ({ schema, references }) => compileAvro(schema, references) },
     describePath: describeAvroPath,

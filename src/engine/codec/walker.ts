@@ -3,8 +3,9 @@
  * that the filters read, such as `user.id`. It puts each value into a slot: an entry in reused typed arrays
  * (`core/record/slots.ts`). On demand it copies a whole array or object to a tape, a flat list with one cell per value.
  *
- * JSON, CBOR, Avro and Protobuf have walkers that run in the WebAssembly module, the "kernel". The adapter
- * (`adapter.ts`) is a slower walker that works for every codec without the kernel.
+ * JSON, CBOR, Avro and Protobuf have walkers that run in the WebAssembly module, the "kernel". Those of MessagePack
+ * and text are in TypeScript. The adapter (`adapter.ts`) is a slower walker that works for every codec without the
+ * kernel.
  */
 import type { CodecName } from '../../core/codecs.js';
 import type { SchemaValidator } from '../../core/kernel.js';

@@ -2,7 +2,7 @@
  * Compares the program with the oracle on seeded random `net` and `iii` filters, on every engine, with and without the
  * many-filter index. They share one program with `laser` filters, so shared decoding is tested too.
  */
-import { decodeCbor } from '../../../src/engine/codec/cbor/decode.js';
+import { plainDecoder } from '../../../src/engine/codec/codecs.js';
 import { decodeJson } from '../../../src/engine/codec/json/decode.js';
 import type { Value } from '../../../src/engine/codec/value.js';
 import { DEPTH_MAX, PAYLOAD_BYTES_MAX } from '../../../src/core/limits/limits.js';
@@ -134,7 +134,7 @@ function outcomesOf(
   limits: EvaluationLimits,
 ): readonly Outcome[][] {
   const oracles = filters.map((filter) => {
-    const decode = filter.codec === 'cbor' ? decodeCbor : decodeJson;
+    const decode = plainDecoder(filter.codec === 'cbor' || filter.codec === 'msgpack' ? filter.codec : 'json');
     return new Evaluator(filter, decode, cachedRegexEngine);
   });
   return records.map(({ payload, headerBlock, marks, entry }) => {

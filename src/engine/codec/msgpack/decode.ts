@@ -1,7 +1,6 @@
 /**
  * The MessagePack decoder. It turns a whole payload into a `Value`, or returns why it can't
- * (docs/contract/codecs.md "MessagePack"). The WebAssembly kernel doesn't read this codec, so scans use this decoder
- * too, through `adapter.ts`.
+ * (docs/contract/codecs.md "MessagePack"). Scans use `walker.ts`, which must agree with it.
  *
  * Its rules follow lenient CBOR. It checks the size first and then reports the first error in reading order.
  *
@@ -9,13 +8,14 @@
  */
 import { type Head, type Mistake, MsgpackReader } from '../../../core/msgpack-reader.js';
 import { isMsgpackLz4 } from '../../../core/record/compression.js';
-import { BYTES_MEANING, FLOAT_MEANING, Meaning } from '../../../core/record/meaning.js';
+import { BYTES_MEANING, FLOAT_MEANING, type Meaning } from '../../../core/record/meaning.js';
 import { MALFORMED, type Reason, TOO_DEEP, TOO_LARGE } from '../../../core/record/verdict.js';
 import { HeapBudget } from '../heap-budget.js';
 import { markKey } from '../map-keys.js';
 import { mayRepair } from '../repairs.js';
 import { type Decoded, type PlainValue, Typed, type Value } from '../value.js';
 import type { DecoderLimits } from '../walker.js';
+import { isTimestamp, printTimestamp, TIME_TEXT, TIME_TEXT_BYTES_MAX, TIMESTAMP_TYPE } from './timestamp.js';
 
 /** Made once, because a stack trace takes longer than decoding a short payload. */
 const NOT_READABLE = new Error('not readable as MessagePack');
@@ -28,9 +28,6 @@ const MISTAKES: Readonly<Record<Mistake, string>> = {
 
 /** The first byte of a 32-bit float. */
 const FLOAT_32 = 0xca;
-
-/** A timestamp counts nanoseconds. */
-const TIME_TEXT = new Meaning('timeText', { scale: 9 });
 
 /** Decodes the payload. Reasons: `too_large` before all others, then whichever of `too_deep`, `malformed` comes first. */
 export function decodeMsgpackPayload(payload: Uint8Array, limits: DecoderLimits): Decoded {
@@ -151,25 +148,11 @@ class PayloadReader extends MsgpackReader {
   }
 }
 
-const TIMESTAMP_TYPE = -1;
-/** The years 1 to 9999, which RFC 3339 can write and filters can read. */
-const SECONDS_MIN = -62_135_596_800;
-const SECONDS_MAX = 253_402_300_799;
+const printed = Buffer.alloc(TIME_TEXT_BYTES_MAX);
 
-/**
- * Returns a timestamp as RFC 3339 text in UTC, which keeps its nanoseconds. Undefined if it is no such time.
- *
- *     4 bytes    seconds(32 bits)
- *     8 bytes    nanoseconds(30 bits) seconds(34 bits)
- *     12 bytes   nanoseconds(32 bits) seconds(64 bits, signed)
- */
-function timeText(data: Uint8Array): string | undefined {
-  if (data.length !== 4 && data.length !== 8 && data.length !== 12) return undefined;
-  const bits = data.reduce((sum, byte) => (sum << 8n) | BigInt(byte), 0n);
-  const isWide = data.length === 12;
-  const seconds = Number(isWide ? BigInt.asIntN(64, bits) : BigInt.asUintN(34, bits));
-  const nanoseconds = Number(bits >> (isWide ? 64n : 34n));
-  if (seconds < SECONDS_MIN || seconds > SECONDS_MAX || nanoseconds >= 1e9) return undefined;
-  const fraction = `.${String(nanoseconds).padStart(9, '0')}`.replace(/\.?0*$/, '');
-  return new Date(seconds * 1000).toISOString().replace('.000', fraction);
+/** Returns a timestamp as RFC 3339 text in UTC, which keeps its nanoseconds. Undefined if it is no such time. */
+function timeText({ buffer, byteOffset, length }: Uint8Array): string | undefined {
+  const view = new DataView(buffer, byteOffset, length);
+  if (!isTimestamp(view, 0, length)) return undefined;
+  return printed.toString('latin1', 0, printTimestamp(view, 0, length, printed));
 }
