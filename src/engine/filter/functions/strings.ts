@@ -1,18 +1,15 @@
 /**
  * CEL's strings extension. An index counts code points, from 0 to the string's size. Any other index is a mismatch,
  * except that `indexOf` starts at the end if its index is past the end.
- *
- * Searches run on UTF-8 with `LiteralSearch`. Both the string and the substring may come from the record, and
- * JavaScript's own searches don't take linear time in the worst case.
  */
-import { isAscii } from 'node:buffer';
 import { REFERENCE_CALL_WORK, PIECE_WORK, TEXT_CALL_SURCHARGE } from '../../../core/limits/expression-limits.js';
 import { unwrapped, type Value } from '../../codec/value.js';
-import { LiteralSearch, SAME_BYTES } from '../text/text-search.js';
+import { SAME_BYTES } from '../text/text-search.js';
 import { type CelFunction, type Cost, overload } from './declaration.js';
 import { formatted, formatWork, TEMPLATE } from './format.js';
 import { INTEGER, LIST, TEXT } from './parameters.js';
 import { addSurcharge } from './surcharge.js';
+import { endOfFirst, forEachOccurrence, indexAt, positionOf, type Utf8Text } from './utf8-texts.js';
 
 /** The cost of a function that takes linear time, and whose result is no longer than its input. */
 const LINEAR: Cost = { work: 2 * REFERENCE_CALL_WORK, surcharge: TEXT_CALL_SURCHARGE, score: 500, growth: 1 };
@@ -20,9 +17,9 @@ const LINEAR: Cost = { work: 2 * REFERENCE_CALL_WORK, surcharge: TEXT_CALL_SURCH
 const MEASURED: Cost = { work: 2 * REFERENCE_CALL_WORK, surcharge: TEXT_CALL_SURCHARGE, score: 1000 };
 
 /** Work units per character in `reverse` and `strings.quote`, which take up to 60 ns a character. */
-const LETTER_WORK = 8;
+export const LETTER_WORK = 8;
 
-const UPPER_ASCII = SAME_BYTES.map((byte) => (byte >= 0x61 && byte <= 0x7a ? byte - 0x20 : byte));
+export const UPPER_ASCII = SAME_BYTES.map((byte) => (byte >= 0x61 && byte <= 0x7a ? byte - 0x20 : byte));
 
 /** Unicode's White_Space. JavaScript's `trim` also takes U+FEFF, and leaves U+0085. */
 const LEADING_SPACES = /^[\t-\r \x85\xa0\u1680\u2000-\u200a\u2028\u2029\u202f\u205f\u3000]*/;
@@ -164,7 +161,9 @@ function trim(text: string): string {
 }
 
 function quote(text: string): string {
-  return `"${Array.from(text, (letter) => ESCAPES.get(letter) ?? letter).join('')}"`;
+  return `"${Array.from(text)
+    .map((letter) => ESCAPES.get(letter) ?? letter)
+    .join('')}"`;
 }
 
 function letterWork(text: string): number {
@@ -173,28 +172,29 @@ function letterWork(text: string): number {
 }
 
 function substring(text: string, from: bigint, to?: bigint): string | undefined {
-  const bytes = Buffer.from(text);
-  const start = positionOf(bytes, from);
-  const end = to === undefined ? bytes.length : positionOf(bytes, to);
-  return start === undefined || end === undefined || end < start ? undefined : bytes.toString('utf8', start, end);
+  const utf8 = encode(text);
+  const start = positionOf(utf8, Number(from));
+  const end = to === undefined ? utf8.end : positionOf(utf8, Number(to));
+  return start < 0 || end < start ? undefined : utf8.bytes.toString('utf8', start, end);
 }
 
 function indexOf(text: string, part: string, from: bigint = 0n): bigint | undefined {
-  const [bytes, sought] = [Buffer.from(text), Buffer.from(part)];
+  const [utf8, sought] = [encode(text), encode(part)];
   if (from < 0n) return undefined;
-  const start = positionOf(bytes, from) ?? bytes.length;
-  const end = findEnd(createSearch(sought), bytes, start);
-  return end < 0 ? -1n : indexAt(bytes, end - sought.length);
+  const start = positionOf(utf8, Number(from));
+  const end = endOfFirst(utf8, sought, start < 0 ? utf8.end : start);
+  return BigInt(end < 0 ? -1 : indexAt(utf8, end - sought.end));
 }
 
 /** The last occurrence is the first in the reversed bytes. */
 function lastIndexOf(text: string, part: string, upTo?: bigint): bigint | undefined {
-  const [bytes, sought] = [Buffer.from(text), Buffer.from(part)];
-  const latest = upTo === undefined ? bytes.length : positionOf(bytes, upTo);
-  if (latest === undefined) return undefined;
-  const reversed = Buffer.from(bytes.subarray(0, latest + sought.length)).reverse();
-  const end = findEnd(createSearch(sought.reverse()), reversed, 0);
-  return end < 0 ? -1n : indexAt(bytes, reversed.length - end);
+  const [utf8, sought] = [encode(text), encode(part)];
+  const latest = upTo === undefined ? utf8.end : positionOf(utf8, Number(upTo));
+  if (latest < 0) return undefined;
+  const reversed = Buffer.from(utf8.bytes.subarray(0, latest + sought.end)).reverse();
+  sought.bytes.reverse();
+  const end = endOfFirst({ bytes: reversed, start: 0, end: reversed.length }, sought, 0);
+  return BigInt(end < 0 ? -1 : indexAt(utf8, reversed.length - end));
 }
 
 /** A negative count means all. The empty text occurs before each character, and at the end. */
@@ -225,71 +225,23 @@ function join(list: readonly Value[], separator: string = ''): string | undefine
 
 /** Splits `text` at the first `count` occurrences of `part`. */
 function splitAtOccurrences(text: string, part: string, count: bigint): string[] {
-  const bytes = Buffer.from(text);
+  const utf8 = encode(text);
   const pieces: string[] = [];
   let from = 0;
-  forEachOccurrence(bytes, Buffer.from(part), count, (start, end) => {
+  forEachOccurrence(utf8, encode(part), Number(count), (start, end) => {
     addSurcharge(PIECE_WORK);
-    pieces.push(bytes.toString('utf8', from, start));
+    pieces.push(utf8.bytes.toString('utf8', from, start));
     from = end;
   });
-  pieces.push(bytes.toString('utf8', from));
+  pieces.push(utf8.bytes.toString('utf8', from));
   return pieces;
 }
 
 function countOccurrences(text: string, part: string, count: bigint): number {
-  let found = 0;
-  forEachOccurrence(Buffer.from(text), Buffer.from(part), count, () => (found += 1));
-  return found;
+  return forEachOccurrence(encode(text), encode(part), Number(count));
 }
 
-/** Visits up to `count` non-overlapping occurrences of `part`, from the left. A negative count means all. */
-function forEachOccurrence(
-  bytes: Uint8Array,
-  part: Uint8Array,
-  count: bigint,
-  visit: (start: number, end: number) => void,
-): void {
-  const search = createSearch(part);
-  for (let at = 0, left = Number(count); left !== 0 && at <= bytes.length; left--) {
-    const end = findEnd(search, bytes, at);
-    if (end < 0) return;
-    visit(end - part.length, end);
-    at = part.length > 0 ? end : pastCharacter(bytes, end);
-  }
-}
-
-function createSearch(part: Uint8Array): LiteralSearch {
-  addSurcharge(2 * part.length);
-  return new LiteralSearch(part, SAME_BYTES);
-}
-
-function findEnd(search: LiteralSearch, bytes: Uint8Array, start: number): number {
-  const end = search.endOfFirst(bytes, start, bytes.length);
-  addSurcharge((3 * search.work) >> 1);
-  return end;
-}
-
-/** Converts a character index to a byte position. The index after the last character gives `bytes.length`. */
-function positionOf(bytes: Uint8Array, index: bigint): number | undefined {
-  if (index < 0n || index > bytes.length) return undefined;
-  if (isAscii(bytes)) return Number(index);
-  let at = 0;
-  for (let left = Number(index) | 0; left > 0 && at <= bytes.length; left--) at = pastCharacter(bytes, at);
-  addSurcharge(at);
-  return at <= bytes.length ? at : undefined;
-}
-
-function indexAt(bytes: Uint8Array, position: number): bigint {
-  if (isAscii(bytes)) return BigInt(position);
-  addSurcharge(position);
-  let index = 0;
-  for (let at = 0; at < position; at = pastCharacter(bytes, at)) index += 1;
-  return BigInt(index);
-}
-
-function pastCharacter(bytes: Uint8Array, start: number): number {
-  let at = start + 1;
-  while (at < bytes.length && (bytes[at]! & 0xc0) === 0x80) at += 1;
-  return at;
+function encode(text: string): Utf8Text & { readonly bytes: Buffer } {
+  const bytes = Buffer.from(text);
+  return { bytes, start: 0, end: bytes.length };
 }

@@ -10,6 +10,7 @@ import { NEGATE, STRING_OF_ATOM } from '../../functions/conversions.js';
 import { BYTE_AT } from '../../functions/encodings.js';
 import { IpNetwork, type IpNotation } from '../../functions/ip-network.js';
 import { containsCharge } from '../../functions/texts.js';
+import { LOWER_ASCII } from '../../text/text-search.js';
 import { printJson } from './json-text.js';
 import { referenceBody } from './obvious-body.js';
 import {
@@ -25,6 +26,7 @@ import {
   TEXT,
   TIME,
 } from './operand.js';
+import { STRING_BODIES } from './string-bodies.js';
 import {
   bigEndian,
   printScalar,
@@ -38,13 +40,11 @@ import {
   toUtcTime,
 } from './term-conversions.js';
 import { negated } from './term-operations.js';
-import type { Body, TermRun } from './term-run.js';
+import type { Body, BodyMaker, TermRun } from './term-run.js';
 import { countCodePoints, hasPrefix, hasSuffix, lengthThrough, type TextArena } from './term-texts.js';
+import { TIME_PART_BODIES } from './time-part-bodies.js';
 import { isBeyondRange } from './time-text.js';
 import { asBytes, byName } from './typed-operands.js';
-
-/** Makes the body for one call in a filter. The body may write its result to `out`. */
-type BodyMaker = (run: TermRun, out: Operand, call: Call) => Body;
 
 type Conversion = (value: Operand, out: Operand, arena: TextArena) => Operand;
 
@@ -61,6 +61,8 @@ const GREEK_MU = new Operand().setConstant('\u03bc');
 
 export const FAST_BODIES: ReadonlyMap<string, BodyMaker> = new Map(
   Object.entries<BodyMaker>({
+    ...STRING_BODIES,
+    ...TIME_PART_BODIES,
     [NEGATE.name]: converter(negated),
     [STRING_OF_ATOM.name]: stringOfAtom,
     size: (_run, out) => (value) => sizeOf(value, out),
@@ -99,7 +101,7 @@ export const FAST_BODIES: ReadonlyMap<string, BodyMaker> = new Map(
     [BYTE_AT.name]: (_run, out) => (of, index) => {
       const at = of.start + index.number;
       const isInside = of.kind === BYTES && index.kind === INTEGER && at >= of.start && at < of.end;
-      return isInside ? smallInteger(of.bytes[at]!, out) : operandError(of, index);
+      return isInside ? out.setSmallInteger(of.bytes[at]!) : operandError(of, index);
     },
     'math.bitAnd': bitOperation((a, b) => a & b),
     'math.bitOr': bitOperation((a, b) => a | b),
@@ -110,7 +112,7 @@ export const FAST_BODIES: ReadonlyMap<string, BodyMaker> = new Map(
     startsWith: textTest(hasPrefix),
     endsWith: textTest(hasSuffix),
     lowerAscii: converter(
-      (text, out, arena) => (text.kind === TEXT ? arena.lowerAscii(text, out) : operandError(text)),
+      (text, out, arena) => (text.kind === TEXT ? arena.fold(text, LOWER_ASCII, out) : operandError(text)),
       TEXT,
     ),
     containsIP: rangeTest('address'),
@@ -159,16 +161,9 @@ function bitOperation(operate: (a: number, b: number) => number | undefined): Bo
     const ofOtherValues = referenceBody(run, out, call);
     return (a, b) => {
       const result = isSmall(a) && isSmall(b) && !a.typing && !b.typing ? operate(a.number, b.number) : undefined;
-      return result === undefined ? ofOtherValues(a, b) : smallInteger(result, out);
+      return result === undefined ? ofOtherValues(a, b) : out.setSmallInteger(result);
     };
   };
-}
-
-function smallInteger(integer: number, out: Operand): Operand {
-  out.kind = INTEGER;
-  out.number = integer;
-  out.rest = 0;
-  return out;
 }
 
 function toIntOfVersion1(value: Operand, out: Operand): Operand {

@@ -78,6 +78,13 @@ export class Operand {
     return this;
   }
 
+  setSmallInteger(integer: number): this {
+    this.kind = INTEGER;
+    this.number = integer;
+    this.rest = 0;
+    return this;
+  }
+
   /** Makes it the integer `number + rest`, for any two whole doubles of which `number` is the larger or both are small. */
   normalizeInteger(): this {
     const { number, rest } = this;

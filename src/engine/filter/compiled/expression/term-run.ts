@@ -13,6 +13,7 @@ import { SLOT_STRING, SLOT_STRING_ESCAPED, SLOT_TYPED } from '../../../../core/r
 import { ValueTape } from '../../../../core/record/value-tape.js';
 import { Fault, TOO_LARGE } from '../../../../core/record/verdict.js';
 import { EQUAL } from '../../compare.js';
+import type { Call } from '../../functions/call.js';
 import type { Spend } from '../../functions/surcharge.js';
 import { resultCharge, visitCharge } from '../../term-work.js';
 import type { WorkBudget } from '../../work-budget.js';
@@ -46,6 +47,9 @@ export type CompiledTerm = () => Operand;
 
 /** Applies a function to its arguments, which are neither errors nor wrappers. */
 export type Body = (...args: Operand[]) => Operand;
+
+/** Makes the body for one call in a filter. The body may write its result to `out`. */
+export type BodyMaker = (run: TermRun, out: Operand, call: Call) => Body;
 
 const runs = new WeakMap<ValueTape, TermRun>();
 

@@ -1,6 +1,5 @@
 /** A scratch buffer for the strings that expressions create, and `contains`, `startsWith` and `endsWith` on bytes. */
 import { TERM_MEMORY_BYTES_KEPT } from '../../../../core/limits/expression-limits.js';
-import { LOWER_ASCII } from '../../text/text-search.js';
 import { isText, type Operand, TEXT } from './operand.js';
 
 /** A native copy is far faster, but allocates a view. */
@@ -44,10 +43,22 @@ export class TextArena {
     return out;
   }
 
-  lowerAscii(text: Operand, out: Operand): Operand {
+  /** Makes `out` a copy of the text in which `table` has replaced each byte. */
+  fold(text: Operand, table: Uint8Array, out: Operand): Operand {
     const { bytes, start, end } = this.copy(text.bytes, text.start, text.end, out);
-    for (let at = start; at < end; at++) bytes[at] = LOWER_ASCII[bytes[at]!]!;
+    for (let at = start; at < end; at++) bytes[at] = table[bytes[at]!]!;
     return out;
+  }
+
+  /** Makes `out` the bytes `from[start, end)` backwards. */
+  reverse(from: Uint8Array, start: number, end: number, out: Operand): void {
+    const to = this.take(end - start);
+    const { bytes } = this;
+    if (end - start >= LONG_COPY_BYTES) {
+      bytes.set(from.subarray(start, end), to);
+      bytes.subarray(to, this.used).reverse();
+    } else for (let at = 0; at < end - start; at++) bytes[to + at] = from[end - 1 - at]!;
+    out.setBytes(TEXT, bytes, to, this.used);
   }
 
   hex({ bytes: from, start, end }: Operand, out: Operand): Operand {
