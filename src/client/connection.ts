@@ -64,6 +64,8 @@ export interface ServiceRequest {
   /** From `/v1` on, already encoded. */
   readonly path: string;
   readonly body?: unknown;
+  /** `body` as MessagePack, which is sent in place of JSON. */
+  readonly packed?: Uint8Array<ArrayBuffer> | undefined;
   readonly headers?: Readonly<Record<string, string>>;
   readonly signal?: AbortSignal | undefined;
   /** How long the service may stay silent. By default, as long as the options say. */
@@ -223,7 +225,7 @@ export class Connection {
    * refusal, `ConnectionError` if the service is unreachable or silent, and the reason of an aborted `signal`.
    */
   async open(ask: ServiceRequest, accept: string): Promise<Exchange> {
-    const { method = 'GET', path, body, headers, signal, silenceMs = this.silenceMs } = ask;
+    const { method = 'GET', path, body, packed, headers, signal, silenceMs = this.silenceMs } = ask;
     signal?.throwIfAborted();
     // A URL drops these parts, so deleting the filter of the group "." would delete the group "filter".
     if (/\/\.\.?(?:[/?]|$)/.test(path))
@@ -254,12 +256,12 @@ export class Connection {
           method,
           headers: {
             accept,
-            ...(body === undefined ? {} : { 'content-type': 'application/json' }),
+            ...(body === undefined ? {} : { 'content-type': packed ? 'application/msgpack' : 'application/json' }),
             ...credentials,
             ...this.headers,
             ...headers,
           },
-          ...(body === undefined ? {} : { body: wireText(body) }),
+          ...(body === undefined ? {} : { body: packed ?? wireText(body) }),
           signal: abortController.signal,
           // A redirect could send the key to another host.
           redirect: 'error',

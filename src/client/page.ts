@@ -135,7 +135,7 @@ function findPageError(page: ScanPage, wanted: ExpectedPage, reasons: ReadonlyMa
   if (wanted.isCountOnly === true) return undefined;
   const { offsets } = page;
   if (offsets.length !== delivered) return `it counts ${delivered} records and holds ${offsets.length}`;
-  const known = new Set(offsets);
+  const known = new Set(reasons.size > 0 ? offsets : []);
   for (const offset of reasons.keys())
     if (!known.has(offset)) return `record ${offset} was not evaluated and is missing`;
   let before = (wanted.from ?? 0) - 1;

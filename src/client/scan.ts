@@ -13,6 +13,7 @@ import type { FilterEntryInput, ScanRequest, SegmentInput } from '../api/scan-re
 import type { Connection, Exchange } from './connection.js';
 import { documentText } from './document-text.js';
 import { ConnectionError, ReplyError, ServiceError, WinnowError } from './errors.js';
+import { encodeMsgpack } from './msgpack-encode.js';
 import { type ExpectedPage, parsePage, type ScanPage } from './page.js';
 import { wireText } from './wire-text.js';
 
@@ -124,7 +125,9 @@ export async function* scanPages(
 /** Sends the request, and waits for the headers of its streamed reply. */
 export function openScan(connection: Connection, request: ScanOptions, signal?: AbortSignal): Promise<Exchange> {
   const body = { ...request, filters: request.filters?.map(toWireEntry), pages: request.pages ?? 0 };
-  return connection.open({ method: 'POST', path: '/v1/scan', body, signal }, 'application/x-ndjson');
+  const packed = request.segments === undefined ? undefined : encodeMsgpack(body);
+  // PERF: the reply is JSON, because JavaScript decodes MessagePack no faster than V8 decodes JSON and base64.
+  return connection.open({ method: 'POST', path: '/v1/scan', body, packed, signal }, 'application/x-ndjson');
 }
 
 /** Returns a filter entry as the service takes it, with text in `filter_text`. */

@@ -30,12 +30,20 @@ export function checkRecordBytes(body: {
   record?: GivenRecord;
   segments?: { records?: readonly GivenRecord[] }[];
 }): void {
-  const listed = Array.isArray(body.segments) ? body.segments.flatMap(({ records }) => records ?? []) : [];
-  if ([body.record, ...listed].some((record) => typeof record?.key === 'string'))
+  checkKey(body.record);
+  for (const { records } of Array.isArray(body.segments) ? body.segments : []) {
+    for (const record of Array.isArray(records) ? (records as readonly GivenRecord[]) : []) {
+      checkKey(record);
+      for (const header of Array.isArray(record?.headers) ? record.headers : [])
+        if (header?.value?.kind === 'raw' && typeof header.value.value === 'string')
+          refuse('invalid_request', 'A header of the kind "raw" must be a Uint8Array. Give text the kind "string".');
+    }
+  }
+}
+
+function checkKey(record: GivenRecord | undefined): void {
+  if (typeof record?.key === 'string')
     refuse('invalid_request', "A record's `key` must be a Uint8Array, not a string. Put text in `key_text`.");
-  for (const { value } of listed.flatMap(({ headers }) => headers ?? []))
-    if (value?.kind === 'raw' && typeof value.value === 'string')
-      refuse('invalid_request', 'A header of the kind "raw" must be a Uint8Array. Give text the kind "string".');
 }
 
 export function base64Of(bytes: Uint8Array & { toBase64?(): string }): string {
@@ -50,6 +58,9 @@ export function base64Of(bytes: Uint8Array & { toBase64?(): string }): string {
 
 /** Decodes base64. Throws if the text is invalid. */
 export function bytesOf(base64: string): Uint8Array {
+  // Older browsers lack this much faster function.
+  const native = Uint8Array as { fromBase64?(base64: string): Uint8Array };
+  if (native.fromBase64 !== undefined) return native.fromBase64(base64);
   const characters = atob(base64);
   const bytes = new Uint8Array(characters.length);
   for (let i = 0; i < bytes.length; i++) bytes[i] = characters.charCodeAt(i);

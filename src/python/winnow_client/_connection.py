@@ -10,6 +10,7 @@ from collections.abc import Callable, Generator, Iterator
 from contextlib import contextmanager, suppress
 from ssl import SSLContext
 
+import msgpack
 import urllib3
 from urllib3.exceptions import HTTPError, InvalidHeader
 
@@ -17,7 +18,7 @@ from ._errors import ReplyError, ServiceError, TransportError, WinnowError, refu
 from ._notices import Notices, log_warnings
 from ._pool import Pool
 from ._tls import lasting_tls_trouble
-from ._wire import Json, decode, encode, without_none
+from ._wire import MSGPACK, Json, decode, encode, without_none
 
 #: A UUID or a number from 1 to 2**128 - 1, or the text of either.
 type OperationId = uuid.UUID | int | str
@@ -30,6 +31,7 @@ _RETRY_AFTER_SECONDS_MAX = 60
 # No step of the service takes more than seconds, and a search sends a frame at least every ten.
 _SILENCE_SECONDS_MAX = 30.0
 _TRY_LATER_STATUSES = {408, 429, 502, 503, 504}
+_MSGPACK_FRAMES = "application/vnd.winnow.frames+msgpack"
 
 
 class Connection:
@@ -98,7 +100,7 @@ class Connection:
         }
 
     def frames(self, path: str, body: Json, shard: str | None = None) -> Generator[Json]:
-        """Yield the complete lines of a streamed reply. The request is repeated only before the reply begins."""
+        """Yield the complete frames of a streamed reply. The request is repeated only before the reply begins."""
         yield from self._frames_of(self._retried(lambda: self._open_stream(path, body, shard)), path)
 
     def read_frames[T](self, path: str, body: Json, shard: str | None, read: Callable[[list[Json]], T]) -> T:
@@ -111,9 +113,10 @@ class Connection:
     def _frames_of(self, response: urllib3.BaseHTTPResponse, path: str) -> Generator[Json]:
         try:
             with self._transport_errors(path):
-                for line in response:
-                    if line.endswith(b"\n"):
-                        yield _object_in(line)
+                if response.headers.get("content-type") == _MSGPACK_FRAMES:
+                    yield from _unpacked_frames(response)
+                else:
+                    yield from (_object_in(line) for line in response if line.endswith(b"\n"))
         finally:
             response.close()
             response.release_conn()
@@ -135,13 +138,16 @@ class Connection:
         headers = without_none({"winnow-shard": self._shard if shard is None else shard, "accept": accept})
         if self._token is not None:
             headers["authorization"] = f"Bearer {_token_from(self._token) if callable(self._token) else self._token}"
+        content = None
         if body is not None:
-            headers["content-type"] = "application/json"
+            headers["content-type"], content = encode(body)
+            if headers["content-type"] == MSGPACK and _gets_listed_records(body):
+                headers["accept"] = _MSGPACK_FRAMES
         with self._transport_errors(path):
             response = self._pool.manager.urlopen(
                 method,
                 self._address + path,
-                body=None if body is None else encode(body),
+                body=content,
                 headers=headers,
                 timeout=silence_seconds,
                 retries=False,
@@ -191,6 +197,25 @@ def _checked(token: str) -> str:
             "If it was pasted, look for invisible characters."
         )
     return token
+
+
+def _gets_listed_records(scan: Json) -> bool:
+    """Only listed records come back as objects in MessagePack. Others would come in the format of their log."""
+    return scan.get("reply", "records") == "records" and any(segment.get("records") for segment in scan["segments"])
+
+
+def _unpacked_frames(response: urllib3.BaseHTTPResponse) -> Iterator[Json]:
+    # A message that quotes a part of a text may end in half a surrogate pair.
+    unpacker = msgpack.Unpacker(read_size=4096, unicode_errors="surrogatepass")
+    for chunk in response.stream(decode_content=True):
+        try:
+            unpacker.feed(chunk)
+            for frame in unpacker:
+                if not isinstance(frame, dict):
+                    raise ValueError("a frame is not a map")
+                yield frame
+        except (ValueError, msgpack.UnpackException) as error:
+            raise ReplyError(f"The reply can't be read as MessagePack ({error!r}). Check any proxy.") from error
 
 
 def _object_in(text: bytes) -> Json:

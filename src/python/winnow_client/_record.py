@@ -1,6 +1,6 @@
 """A record as a scan, a reader or a consumer gives it: with its stored bytes."""
 
-from base64 import b64decode
+from binascii import a2b_base64
 from collections.abc import Callable
 from dataclasses import dataclass
 from json import JSONDecodeError
@@ -18,7 +18,7 @@ _HEADER_READERS: dict[str, Callable[[Any], HeaderValue]] = {
     "uint": int,
     "float": float,
     "string": str,
-    "raw": b64decode,
+    "raw": a2b_base64,
 }
 
 
@@ -60,24 +60,28 @@ class Record:
 
 
 def record_of(partition: int, wire: Json, unevaluated: str | None) -> Record:
-    return Record(
-        partition=partition,
-        offset=wire["offset"],
-        timestamp=int(wire["timestamp"]),
-        key=_bytes_of(wire.get("key")),
-        payload=_bytes_of(wire["payload"]),
-        headers=tuple(map(_header_of, wire.get("headers", ()))),
-        header_block=_bytes_of(wire.get("header_block")),
-        id=int(wire["id"]) if "id" in wire else None,
-        unevaluated=unevaluated,
-    )
+    # PERF: the `__init__` of a frozen dataclass would cost as much as all the rest.
+    record = object.__new__(Record)
+    members = {
+        "partition": partition,
+        "offset": wire["offset"],
+        "timestamp": int(wire["timestamp"]),
+        "key": _bytes_of(wire["key"]) if "key" in wire else None,
+        "payload": _bytes_of(wire["payload"]),
+        "headers": tuple(map(_header_of, headers)) if (headers := wire.get("headers")) else (),
+        "header_block": _bytes_of(wire["header_block"]) if "header_block" in wire else None,
+        "id": int(wire["id"]) if "id" in wire else None,
+        "unevaluated": unevaluated,
+    }
+    object.__setattr__(record, "__dict__", members)
+    return record
 
 
-def _bytes_of(base64: str | None) -> bytes | None:
-    return None if base64 is None else b64decode(base64, validate=True)
+def _bytes_of(value: bytes | str | None) -> bytes | None:
+    return value if value is None or type(value) is bytes else a2b_base64(value, strict_mode=True)
 
 
 def _header_of(wire: Json) -> tuple[str | bytes, HeaderValue]:
-    key = wire["key"] if wire["key_kind"] == _TEXT_KEY_KIND else b64decode(wire["key"])
+    key = wire["key"] if wire["key_kind"] == _TEXT_KEY_KIND else a2b_base64(wire["key"])
     value = wire["value"]
     return key, None if value is None else _HEADER_READERS[value["kind"]](value["value"])

@@ -3,10 +3,10 @@
 A page that contradicts itself or its request is discarded whole.
 """
 
+import operator
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field
-from itertools import pairwise
 from typing import Literal, NotRequired, TypedDict
 
 from ._errors import ReplyError
@@ -120,8 +120,10 @@ def scan_page_of(wire: Json, partition: int, generation: str, lowest_offset: int
     if (wire["partition_id"], wire["generation"]) != (partition, generation):
         raise ValueError("it belongs to another partition or generation")
     reasons = {entry["offset"]: entry["reason"] for entry in wire["unevaluated"]}
-    unsent = {"payload": ""} if reply == "headers" else {}
-    records = [record_of(partition, unsent | one, reasons.get(one["offset"])) for one in wire.get("records", ())]
+    listed = wire.get("records", ())
+    if reply == "headers":
+        listed = [{"payload": b""} | one for one in listed]
+    records = [record_of(partition, one, reasons.get(one["offset"])) for one in listed]
     page = ScanPage(
         **_stretch_of(wire, wire),
         records=records,
@@ -170,7 +172,7 @@ def _check_counts(page: ScanPage, has_offsets: bool) -> None:
 
 def _check_offsets(page: ScanPage, lowest_offset: int) -> None:
     ascending = [lowest_offset - 1, *page.offsets]
-    if any(later <= earlier for earlier, later in pairwise(ascending)):
+    if not all(map(operator.lt, ascending, page.offsets, strict=False)):
         raise ValueError("its offsets do not ascend")
     safe, following = page.safe_ack_offset, page.next_scan_offset
     if page.offsets and (following is None or following <= ascending[-1]):

@@ -6,7 +6,7 @@ from datetime import datetime
 from os import PathLike, fspath
 from typing import Literal, Self, TypedDict, Unpack
 
-from ._trial import Content, Headers, Payload, bytes_of, tested_record
+from ._trial import Content, Headers, Payload, add_content, bytes_of
 from ._wire import Json, instant_of, without_none
 
 type SegmentFormat = Literal["kafka", "iggy", "iggy_batch", "iggy_polled", "ndjson"]
@@ -77,10 +77,10 @@ def wire_segments(segments: Segment | Iterable[Segment]) -> list[Json]:
 def _listed(record: SegmentRecord) -> Json:
     if not isinstance(record, SegmentRecord):
         raise TypeError(f"Expected a SegmentRecord(offset, payload), not {type(record).__name__}.")
-    wire = {"offset": record.offset, **tested_record(record.payload, {"key": record.key, "headers": record.headers})}
-    if isinstance(record.timestamp, datetime):
-        return wire | instant_of(record.timestamp)
-    return wire | without_none({"timestamp": record.timestamp})
+    wire = add_content({"offset": record.offset}, record.payload, record.key, record.headers)
+    if (time := record.timestamp) is not None:
+        wire["timestamp"] = instant_of(time)["timestamp"] if isinstance(time, datetime) else time
+    return wire
 
 
 def _members_of(options: SegmentOptions) -> Json:

@@ -2,6 +2,7 @@
 
 import json
 import math
+from base64 import b64encode
 from collections.abc import Iterable, Mapping
 from decimal import Decimal
 from typing import TypedDict
@@ -39,11 +40,18 @@ class PreviewOptions(Sample, total=False):
 
 
 def tested_record(payload: Payload, envelope: Envelope) -> Json:
-    text = _json_of(payload) if isinstance(payload, dict) else payload
-    record: Json = {**envelope, "payload": None if text is None else bytes_of(text)}
-    if (key := record.pop("key", None)) is not None:
+    record: Json = {**envelope}
+    return add_content(record, payload, record.pop("key", None), record.pop("headers", None))
+
+
+def add_content(record: Json, payload: Payload, key: Content | None, headers: Headers | None) -> Json:
+    """Set the members of a request's record, and return it."""
+    if payload is not None and type(payload) is not bytes:
+        payload = bytes_of(_json_of(payload) if isinstance(payload, dict) else payload)
+    record["payload"] = payload
+    if key is not None:
         record["key"] = bytes_of(key)
-    if headers := record.pop("headers", None):
+    if headers:
         record["headers"] = [_header_of(*pair) for pair in (headers.items() if hasattr(headers, "items") else headers)]
     return record
 
@@ -76,7 +84,7 @@ def _header_of(key: str | bytes, value: object) -> Json:
         try:
             header["key"] = key.decode()
         except UnicodeDecodeError:
-            header["key_kind"] = _RAW_KEY_KIND
+            header |= {"key": b64encode(key).decode(), "key_kind": _RAW_KEY_KIND}
     return header
 
 
@@ -87,7 +95,7 @@ def _typed(value: object) -> Json | None:
         case bool():
             return {"kind": "bool", "value": value}
         case int():
-            return {"kind": "int" if value < 0 else "uint", "value": f"{value:d}"}
+            return {"kind": "int" if value < 0 else "uint", "value": value if abs(value) < 2**53 else f"{value:d}"}
         case float():
             return {"kind": "float", "value": value if math.isfinite(value) else json.dumps(value)}
         case bytes() | bytearray() | memoryview():

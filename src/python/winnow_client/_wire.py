@@ -1,17 +1,22 @@
-"""Converts between Python's values and the service's JSON. No number loses a digit on the way."""
+"""Converts between Python's values and the service's JSON and MessagePack. No number loses a digit on the way."""
 
 import json
 import operator
 from base64 import b64encode
 from collections.abc import Callable, Iterable, Mapping
+from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from decimal import Decimal
 from numbers import Integral
 from typing import Any
 from urllib.parse import quote
 
+import msgpack
+
 type Json = dict[str, Any]
 type FloatParser = Callable[[str], object]
+
+MSGPACK = "application/msgpack"
 
 _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 
@@ -31,10 +36,17 @@ def decode(text: str | bytes, parse_float: FloatParser = exact_number) -> Any:
 NULL = object()
 
 
-def encode(body: Mapping[str, object]) -> bytes:
-    """Write a request's body, with bytes as base64. Its own members are left out if they are None."""
+def encode(body: Mapping[str, object]) -> tuple[str, bytes]:
+    """Return a request's media type and body. Its own members are left out if they are None.
+
+    A scan with segments is MessagePack. Any other body is JSON, with bytes as base64.
+    """
     members = {name: None if value is NULL else value for name, value in without_none(body).items()}
-    return json.dumps(members, default=_plain_value_of, allow_nan=False).encode()
+    if "segments" in members:
+        # Only JSON can write a lone surrogate or an integer beyond 64 bits, and the service says where it is wrong.
+        with suppress(UnicodeEncodeError, OverflowError):
+            return MSGPACK, msgpack.packb(members, default=_plain_value_of)
+    return "application/json", json.dumps(members, default=_plain_value_of, allow_nan=False).encode()
 
 
 def without_none(members: Mapping[str, object]) -> Json:

@@ -65,7 +65,7 @@ impl Winnow {
         partition: u32,
         segments: impl IntoIterator<Item = Segment>,
     ) -> Scan {
-        let place = Body::new().with("segments", Vec::from_iter(segments.into_iter().map(Segment::into_json)));
+        let place = Body::of_segments(Segment::pack_all(Vec::from_iter(segments)));
         Scan::new(self.connection.clone(), stream.into(), topic.into(), partition, place)
     }
 

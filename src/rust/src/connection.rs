@@ -3,11 +3,11 @@
 //! An incomplete reply is an error, never a short answer. Every attempt of a change has the same operation id.
 
 use std::collections::HashMap;
+use std::fmt;
 use std::hash::{BuildHasher, RandomState};
 use std::pin::{Pin, pin};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, SystemTime};
-use std::{fmt, mem};
 
 use futures_util::TryFutureExt;
 use futures_util::stream::{Stream, try_unfold};
@@ -19,6 +19,7 @@ use tokio::time::{sleep, timeout};
 
 use crate::BoxFuture;
 use crate::error::{Cause, Error, Problem, Result, TransportError, root_of};
+use crate::msgpack::ValueEnd;
 use crate::notices::{Notices, Warning, log_warnings};
 use crate::tls::{TlsOptions, lasting_trouble};
 use crate::wire::{Body, decode};
@@ -33,12 +34,13 @@ const RETRY_AFTER_MAX: Duration = Duration::from_secs(60);
 pub(crate) const SILENCE_MAX: Duration = Duration::from_secs(30);
 /// A program that has blocked its thread gets this long to read what has arrived meanwhile.
 const CATCH_UP: Duration = Duration::from_millis(100);
-/// Bounds a reply, or one line of a stream. A payload has at most 32 MiB, and JSON writes a byte as at most six.
+/// Bounds a reply, or one frame of a stream. A payload has at most 32 MiB, and JSON writes a byte as at most six.
 const REPLY_BYTES_MAX: usize = 256 << 20;
 const TRY_LATER_STATUSES: [u16; 5] = [408, 429, 502, 503, 504];
+const MSGPACK_FRAMES: &str = "application/vnd.winnow.frames+msgpack";
 const SHARD: &str = "winnow-shard";
 
-/// The complete lines of a streamed reply. Dropping it closes the connection.
+/// The complete frames of a streamed reply. Dropping it closes the connection.
 pub(crate) type Frames = Pin<Box<dyn Stream<Item = Result<Vec<u8>>> + Send>>;
 
 pub(crate) enum Token {
@@ -151,10 +153,8 @@ impl Connection {
     pub(crate) fn frames(self: &Arc<Self>, path: &'static str, body: Body, shard: Option<String>) -> Frames {
         let this = self.clone();
         let frames = async move {
-            let open =
-                || this.open(Method::POST, path, Some(&body), "application/x-ndjson", this.silence, shard.as_deref());
-            let lines = Lines { reply: this.retried(open).await?, chunk: Vec::new(), position: 0, line: Vec::new() };
-            Ok(try_unfold(lines, async |mut lines| Ok(lines.next().await?.map(|line| (line, lines)))))
+            let reader = this.retried(|| this.open_frames(path, &body, shard.as_deref())).await?;
+            Ok(try_unfold(reader, async |mut reader| Ok(reader.next().await?.map(|frame| (frame, reader)))))
         };
         Box::pin(frames.try_flatten_stream())
     }
@@ -168,15 +168,21 @@ impl Connection {
         read: impl Fn(&[Vec<u8>]) -> Result<T>,
     ) -> Result<T> {
         let attempt = || async {
-            let reply = self.open(Method::POST, path, Some(body), "application/x-ndjson", self.silence, shard).await?;
-            let mut lines = Lines { reply, chunk: Vec::new(), position: 0, line: Vec::new() };
+            let mut reader = self.open_frames(path, body, shard).await?;
             let mut frames = Vec::new();
-            while let Some(frame) = lines.next().await? {
+            while let Some(frame) = reader.next().await? {
                 frames.push(frame);
             }
             read(&frames)
         };
         self.retried(attempt).await
+    }
+
+    async fn open_frames(&self, path: &str, body: &Body, shard: Option<&str>) -> Result<FrameReader> {
+        let accept = if body.gets_listed_records() { MSGPACK_FRAMES } else { "application/x-ndjson" };
+        let reply = self.open(Method::POST, path, Some(body), accept, self.silence, shard).await?;
+        let is_msgpack = reply.response.headers().get(CONTENT_TYPE).is_some_and(|given| given == MSGPACK_FRAMES);
+        Ok(FrameReader { reply, is_msgpack, buffer: Vec::new(), position: 0 })
     }
 
     async fn retried<T, F: Future<Output = Result<T>>>(&self, mut attempt: impl FnMut() -> F) -> Result<T> {
@@ -209,7 +215,8 @@ impl Connection {
             request = request.header(AUTHORIZATION, token.header(silence).await?);
         }
         if let Some(body) = body {
-            request = request.header(CONTENT_TYPE, "application/json").body(body.encode());
+            let (media_type, bytes) = body.encode();
+            request = request.header(CONTENT_TYPE, media_type).body(bytes);
         }
         let response = within(silence, &url, request.send()).await?;
         let reply = Reply { response, url, silence };
@@ -279,29 +286,33 @@ impl Reply {
     }
 }
 
-/// A reply of JSON lines.
-struct Lines {
+/// A reply of JSON lines, or of MessagePack values back to back.
+struct FrameReader {
     reply: Reply,
-    chunk: Vec<u8>,
-    /// How much of `chunk` has been taken.
+    is_msgpack: bool,
+    buffer: Vec<u8>,
+    /// How much of `buffer` has been taken.
     position: usize,
-    line: Vec<u8>,
 }
 
-impl Lines {
-    /// Returns the next line, or `None` at the end. A last line without a line break was cut off, and is left out.
+impl FrameReader {
+    /// Returns the next frame, or `None` at the end. A last frame that was cut off is left out.
     async fn next(&mut self) -> Result<Option<Vec<u8>>> {
+        let (mut value_end, mut searched) = (ValueEnd::new(), 0);
         loop {
-            let rest = &self.chunk[self.position..];
-            if let Some(length) = rest.iter().position(|&byte| byte == b'\n') {
-                append(&mut self.line, &rest[..length])?;
-                self.position += length + 1;
-                return Ok(Some(mem::take(&mut self.line)));
+            let rest = &self.buffer[self.position..];
+            let length = match self.is_msgpack {
+                true => value_end.find(rest)?,
+                false => memchr::memchr(b'\n', &rest[searched..]).map(|at| searched + at + 1),
+            };
+            if let Some(length) = length {
+                self.position += length;
+                return Ok(Some(rest[..length].to_vec()));
             }
-            append(&mut self.line, rest)?;
-            self.chunk.clear();
+            searched = rest.len();
+            self.buffer.drain(..self.position);
             self.position = 0;
-            if !self.reply.read_into(&mut self.chunk).await? {
+            if !self.reply.read_into(&mut self.buffer).await? {
                 return Ok(None);
             }
         }

@@ -40,6 +40,7 @@ mod connection;
 mod error;
 mod filter;
 mod group;
+mod msgpack;
 mod notices;
 mod param;
 mod payload;

@@ -1,11 +1,10 @@
 //! A record as a scan, a reader or a consumer gives it: with its stored bytes.
 
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
-use serde_json::{Value, json};
 
 use crate::payload::{PayloadError, PayloadKind, parse};
-use crate::wire::{Base64, Exact, base64_of, bytes_of, exact, present};
+use crate::wire::{Binary, Exact, base64_of, bytes_of, exact, present, raw_json};
 
 const RAW_KEY_KIND: u8 = 1;
 const TEXT_KEY_KIND: u8 = 2;
@@ -105,19 +104,19 @@ impl HeaderValue {
 pub(crate) struct WireRecord {
     pub(crate) offset: u64,
     timestamp: Exact<u64>,
-    key: Option<Base64>,
+    key: Option<Binary>,
     #[serde(default, deserialize_with = "present")]
-    payload: Option<Option<Base64>>,
+    payload: Option<Option<Binary>>,
     #[serde(default)]
     headers: Vec<Header>,
-    header_block: Option<Base64>,
+    header_block: Option<Binary>,
     id: Option<Exact<u128>>,
 }
 
 impl WireRecord {
     /// Returns `None` if a payload was asked for and is missing: a record that merely lacks the member is no tombstone.
     pub(crate) fn into_record(self, partition: u32, unevaluated: Option<String>, has_payload: bool) -> Option<Record> {
-        let payload = self.payload.or((!has_payload).then_some(Some(Base64(Vec::new()))))?;
+        let payload = self.payload.or((!has_payload).then_some(Some(Binary(Vec::new()))))?;
         Some(Record {
             partition,
             offset: self.offset,
@@ -132,22 +131,44 @@ impl WireRecord {
     }
 }
 
-/// Returns a header as a request has it.
-pub(crate) fn wire_header(key: &[u8], value: HeaderValue) -> Value {
-    let typed = |kind: &str, value: Value| json!({ "kind": kind, "value": value });
-    let value = match value {
-        HeaderValue::Null => Value::Null,
-        HeaderValue::Bool(value) => typed("bool", value.into()),
-        HeaderValue::Int(number) => typed("int", number.to_string().into()),
-        HeaderValue::Uint(number) => typed("uint", number.to_string().into()),
-        HeaderValue::Float(number) if number.is_finite() => typed("float", number.into()),
-        HeaderValue::Float(number) => typed("float", number.to_string().replace("inf", "Infinity").into()),
-        HeaderValue::Text(text) => typed("string", text.into()),
-        HeaderValue::Bytes(bytes) => typed("raw", base64_of(&bytes).into()),
-    };
-    match str::from_utf8(key) {
-        Ok(key) => json!({ "key": key, "value": value }),
-        Err(_) => json!({ "key": base64_of(key), "key_kind": RAW_KEY_KIND, "value": value }),
+/// A header as a request has it.
+#[derive(Debug, Clone, Serialize)]
+pub(crate) struct GivenHeader {
+    key: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    key_kind: Option<u8>,
+    value: Option<GivenValue>,
+}
+
+#[derive(Debug, Clone, Serialize)]
+#[serde(tag = "kind", content = "value", rename_all = "lowercase")]
+enum GivenValue {
+    Bool(bool),
+    Int(i64),
+    Uint(u64),
+    Float(f64),
+    #[serde(rename = "float")]
+    NamedFloat(String),
+    String(String),
+    Raw(Binary),
+}
+
+impl GivenHeader {
+    pub(crate) fn new(key: &[u8], value: HeaderValue) -> Self {
+        let value = match value {
+            HeaderValue::Null => None,
+            HeaderValue::Bool(value) => Some(GivenValue::Bool(value)),
+            HeaderValue::Int(number) => Some(GivenValue::Int(number)),
+            HeaderValue::Uint(number) => Some(GivenValue::Uint(number)),
+            HeaderValue::Float(number) if number.is_finite() => Some(GivenValue::Float(number)),
+            HeaderValue::Float(number) => Some(GivenValue::NamedFloat(number.to_string().replace("inf", "Infinity"))),
+            HeaderValue::Text(text) => Some(GivenValue::String(text)),
+            HeaderValue::Bytes(bytes) => Some(GivenValue::Raw(Binary(bytes))),
+        };
+        match str::from_utf8(key) {
+            Ok(key) => Self { key: key.to_owned(), key_kind: None, value },
+            Err(_) => Self { key: base64_of(key), key_kind: Some(RAW_KEY_KIND), value },
+        }
     }
 }
 
@@ -161,6 +182,7 @@ struct WireHeader {
 #[derive(Deserialize)]
 struct WireValue {
     kind: String,
+    #[serde(deserialize_with = "raw_json")]
     value: Box<RawValue>,
 }
 

@@ -6,7 +6,7 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use crate::notices::Warning;
-use crate::record::{HeaderValue, wire_header};
+use crate::record::{GivenHeader, HeaderValue};
 use crate::wire::{Body, base64_of, instant_of, words};
 
 /// A record to try a filter on.
@@ -43,7 +43,7 @@ impl TestRecord {
 
     /// Adds a header.
     pub fn header(mut self, key: &str, value: HeaderValue) -> Self {
-        self.headers.push(wire_header(key.as_bytes(), value));
+        self.headers.push(serde_json::json!(GivenHeader::new(key.as_bytes(), value)));
         self
     }
 

@@ -1,31 +1,49 @@
-//! Converts between Rust's values and the service's JSON. No number loses a digit on the way.
+//! Converts between Rust's values and the service's JSON and MessagePack. No number loses a digit on the way.
 //!
 //! No type of this crate uses serde's `flatten` or `untagged`. They can't hold a `RawValue`, and they fail on numbers
 //! if another crate of the program turns on serde_json's `arbitrary_precision`.
 
-use std::fmt::Write;
+use std::fmt::{self, Write};
 use std::str::FromStr;
+use std::sync::Arc;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use serde::de::{DeserializeOwned, Error as _};
-use serde::{Deserialize, Deserializer, Serialize};
-use serde_json::value::RawValue;
+use serde::de::{DeserializeOwned, Error as _, Visitor};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use serde_json::value::{RawValue, to_raw_value};
 use serde_json::{Map, Value, json};
 
 use crate::error::{Error, Result};
+use crate::msgpack::pack_map;
 
 /// A filter may have 64 levels, and each takes two in its explanation. serde_json's own limit of 128 is too low for that.
 const DEPTH_MAX: usize = 256;
 
 /// The members of a request.
 #[derive(Debug, Clone, Default, Deserialize, Serialize)]
-pub(crate) struct Body(Map<String, Value>);
+#[serde(transparent)]
+pub(crate) struct Body {
+    members: Map<String, Value>,
+    #[serde(skip)]
+    segments: Option<Arc<PackedSegments>>,
+}
+
+/// The `segments` of a scan as MessagePack. They may be megabytes, so the copies of a [`Body`] share them.
+#[derive(Debug)]
+pub(crate) struct PackedSegments {
+    pub(crate) bytes: Vec<u8>,
+    pub(crate) has_listed_records: bool,
+}
 
 impl Body {
     pub(crate) fn new() -> Self {
         Self::default()
+    }
+
+    pub(crate) fn of_segments(segments: PackedSegments) -> Self {
+        Self { members: Map::new(), segments: Some(Arc::new(segments)) }
     }
 
     /// Sets a member. `None` leaves it out, because the service refuses a null.
@@ -36,40 +54,63 @@ impl Body {
 
     /// Sets a member for which a null has a meaning.
     pub(crate) fn with_nullable(mut self, name: &str, value: impl Into<Value>) -> Self {
-        self.0.insert(name.to_owned(), value.into());
+        self.members.insert(name.to_owned(), value.into());
         self
     }
 
     pub(crate) fn is_false(&self, name: &str) -> bool {
-        self.0.get(name) == Some(&Value::Bool(false))
+        self.members.get(name) == Some(&Value::Bool(false))
     }
 
     pub(crate) fn set(&mut self, name: &str, value: impl Into<Value>) {
         match value.into() {
-            Value::Null => self.0.remove(name),
-            value => self.0.insert(name.to_owned(), value),
+            Value::Null => self.members.remove(name),
+            value => self.members.insert(name.to_owned(), value),
         };
     }
 
     /// Adds the members of `other`, which win.
     pub(crate) fn and(mut self, other: Self) -> Self {
-        self.0.extend(other.0);
+        self.members.extend(other.members);
+        self.segments = other.segments.or(self.segments);
         self
     }
 
     pub(crate) fn get(&self, name: &str) -> Option<&Value> {
-        self.0.get(name)
+        self.members.get(name)
     }
 
-    /// Writes JSON without copying the members first, which may hold megabytes of segments.
-    pub(crate) fn encode(&self) -> Vec<u8> {
-        serde_json::to_vec(self).expect("JSON's own values can be written")
+    /// Returns the media type and the bytes: MessagePack for a scan with segments, and otherwise JSON.
+    pub(crate) fn encode(&self) -> (&'static str, Vec<u8>) {
+        let Some(segments) = self.packed_segments() else {
+            return ("application/json", serde_json::to_vec(self).expect("JSON's own values can be written"));
+        };
+        let mut bytes = Vec::new();
+        self.pack(&mut bytes, Some("segments"));
+        bytes.extend_from_slice(&segments.bytes);
+        ("application/msgpack", bytes)
+    }
+
+    /// Appends the members as [`pack_map`] does.
+    pub(crate) fn pack(&self, into: &mut Vec<u8>, last: Option<&str>) {
+        pack_map(into, &self.members, last);
+    }
+
+    /// Only listed records come back as objects in MessagePack. Others would come in the format of their log.
+    pub(crate) fn gets_listed_records(&self) -> bool {
+        self.packed_segments().is_some_and(|segments| segments.has_listed_records)
+            && self.get("reply").is_some_and(|reply| reply == "records")
+    }
+
+    /// `Scan::option` may have replaced them.
+    fn packed_segments(&self) -> Option<&PackedSegments> {
+        self.segments.as_deref().filter(|_| self.get("segments").is_none())
     }
 }
 
 impl From<Body> for Value {
     fn from(body: Body) -> Self {
-        Self::Object(body.0)
+        Self::Object(body.members)
     }
 }
 
@@ -114,8 +155,19 @@ macro_rules! words {
 }
 pub(crate) use words;
 
-pub(crate) fn decode<T: DeserializeOwned>(json: &[u8]) -> Result<T> {
-    let read = serde_json::from_slice(json).or_else(|error| {
+/// Reads an object in JSON or MessagePack. No JSON starts with the first byte of a map.
+pub(crate) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T> {
+    let read = match bytes {
+        [0x80..=0x8f | 0xde | 0xdf, ..] => rmp_serde::from_slice(bytes).map_err(|error| error.to_string()),
+        json => decode_json(json).map_err(|error| error.to_string()),
+    };
+    read.map_err(|error| {
+        Error::Reply(format!("The reply can't be read ({error}). Check that the address is that of a Winnow service."))
+    })
+}
+
+fn decode_json<T: DeserializeOwned>(json: &[u8]) -> serde_json::Result<T> {
+    serde_json::from_slice(json).or_else(|error| {
         if depth_of(json) > DEPTH_MAX {
             return Err(error);
         }
@@ -123,9 +175,6 @@ pub(crate) fn decode<T: DeserializeOwned>(json: &[u8]) -> Result<T> {
         reader.disable_recursion_limit();
         let value = T::deserialize(&mut reader)?;
         reader.end().map(|()| value)
-    });
-    read.map_err(|error| {
-        Error::Reply(format!("The reply can't be read ({error}). Check that the address is that of a Winnow service."))
     })
 }
 
@@ -152,9 +201,16 @@ pub(crate) struct Exact<T>(pub(crate) T);
 
 impl<'de, T: FromStr> Deserialize<'de> for Exact<T> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let json = Box::<RawValue>::deserialize(deserializer)?;
-        exact(&json).map(Self).ok_or_else(|| D::Error::custom("expected a number in range"))
+        exact(&raw_json(deserializer)?).map(Self).ok_or_else(|| D::Error::custom("expected a number in range"))
     }
+}
+
+/// Reads a value of either encoding as JSON text.
+pub(crate) fn raw_json<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Box<RawValue>, D::Error> {
+    if deserializer.is_human_readable() {
+        return Box::deserialize(deserializer);
+    }
+    to_raw_value(&Value::deserialize(deserializer)?).map_err(D::Error::custom)
 }
 
 pub(crate) fn exact<T: FromStr>(json: &RawValue) -> Option<T> {
@@ -171,13 +227,40 @@ pub(crate) fn optional_exact<'de, D: Deserializer<'de>>(deserializer: D) -> Resu
     Ok(Option::<Exact<u64>>::deserialize(deserializer)?.map(|number| number.0))
 }
 
-/// Bytes that come as base64.
+/// Bytes that are base64 in JSON, and `bin` in MessagePack.
 #[derive(Debug, Clone)]
-pub(crate) struct Base64(pub(crate) Vec<u8>);
+pub(crate) struct Binary(pub(crate) Vec<u8>);
 
-impl<'de> Deserialize<'de> for Base64 {
+impl Serialize for Binary {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        if serializer.is_human_readable() {
+            return serializer.serialize_str(&base64_of(&self.0));
+        }
+        serializer.serialize_bytes(&self.0)
+    }
+}
+
+impl<'de> Deserialize<'de> for Binary {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        bytes_of(&String::deserialize(deserializer)?).map(Self).ok_or_else(|| D::Error::custom("expected base64"))
+        deserializer.deserialize_any(BinaryVisitor)
+    }
+}
+
+struct BinaryVisitor;
+
+impl Visitor<'_> for BinaryVisitor {
+    type Value = Binary;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("bytes")
+    }
+
+    fn visit_str<E: serde::de::Error>(self, base64: &str) -> Result<Binary, E> {
+        bytes_of(base64).map(Binary).ok_or_else(|| E::custom("expected base64"))
+    }
+
+    fn visit_bytes<E>(self, bytes: &[u8]) -> Result<Binary, E> {
+        Ok(Binary(bytes.to_vec()))
     }
 }
 

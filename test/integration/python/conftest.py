@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from threading import Thread
 
+import msgpack
 import pytest
 import urllib3
 
@@ -30,16 +31,17 @@ class Relay(BaseHTTPRequestHandler):
     """Passes a request on with the server's `added` members, and lets the next of its `faults` spoil the reply."""
 
     def do_POST(self):
-        body = json.loads(self.rfile.read(int(self.headers["content-length"]))) | self.server.added
+        codec = msgpack if self.headers["content-type"] == "application/msgpack" else json
+        body = codec.loads(self.rfile.read(int(self.headers["content-length"]))) | self.server.added
         self.server.requests.append((self.headers, body))
         with urllib3.PoolManager() as pool:
             answer = pool.request(
                 self.command,
                 ADDRESS + self.path,
-                json=body,
-                headers={"accept": self.headers["accept"], "connection": "close"},
+                body=codec.dumps(body),
+                headers={name: self.headers[name] for name in ("accept", "content-type")} | {"connection": "close"},
             )
-        reply = Reply(answer.status, answer.data)
+        reply = Reply(answer.status, answer.data, {"content-type": answer.headers["content-type"]})
         if self.server.faults:
             self.server.faults.pop(0)(reply)
         self.send_response_only(reply.status)

@@ -51,10 +51,10 @@ describe.each(Object.entries(INSTALLS))('the Python client, installed from %s', 
     return (await succeeds(project.run('bash', ['-ec', script], { CHECKOUT: ROOT, PYTHONPATH: undefined }))).out;
   };
 
-  it("brings its types and only urllib3, and runs the guide's examples", { timeout: 600_000 }, async () => {
+  it("brings its types and only msgpack and urllib3, and runs the guide's examples", { timeout: 600_000 }, async () => {
     await succeeds(project.run('python3', ['-m', 'venv', 'venv']));
     await inEnvironment(install);
-    expect(await inEnvironment('pip show --files winnow-client')).toMatch(/^Requires: urllib3$.*py\.typed/ms);
+    expect(await inEnvironment('pip show --files winnow-client')).toMatch(/^Requires: msgpack, urllib3$.*py\.typed/ms);
     await inEnvironment(`pip install --no-compile --only-binary=:all: ${PANDAS}`);
     const address = await serveChanges(project.folder);
     project.write('guide.py', joinedBlocks('python').replace('http://127.0.0.1:7373', address));

@@ -17,7 +17,7 @@ async function python(...parts: string[]): Promise<string> {
 
 it("gives a group a filter from LaserData's builder, with the same digest", { timeout: 600_000 }, async () => {
   await succeeds(project.run('python3', ['-m', 'venv', 'venv']));
-  await python('-m', 'pip', 'install', '--only-binary=:all:', 'laser-sdk==0.8.2', 'urllib3==2.8.1');
+  await python('-m', 'pip', 'install', '--only-binary=:all:', 'laser-sdk==0.8.2', 'msgpack==1.2.4', 'urllib3==2.8.1');
   const recorded = readFileSync(join(FIXTURES, 'filters.json'), 'utf8');
   expect(await python(join(FIXTURES, 'record.py'))).toBe(recorded);
 

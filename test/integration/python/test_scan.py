@@ -7,9 +7,11 @@ import pickle
 import socket
 import time
 from datetime import UTC, datetime
+from io import BytesIO
 from pathlib import Path
 from threading import Thread
 
+import msgpack
 import pytest
 
 from winnow_client import (
@@ -25,6 +27,7 @@ from winnow_client import (
     cel,
 )
 
+MSGPACK_FRAMES = "application/vnd.winnow.frames+msgpack"
 ALL = cel("true")
 TEN = Segment.of_records(SegmentRecord(n, {"n": n}) for n in range(10))
 BROKEN = Segment.of_records([SegmentRecord(0, '{"n":0}'), SegmentRecord(1, '{"n":'), SegmentRecord(2, '{"n":2}')])
@@ -52,9 +55,11 @@ def rewriting(change):
     """A fault of the proxy. `change` gets the frames `begin`, `page`… and the last, and changes them in place."""
 
     def fault(reply):
-        frames = [frame for frame in map(json.loads, reply.body.splitlines()) if frame["frame"] != "progress"]
+        is_msgpack = reply.headers["content-type"] == MSGPACK_FRAMES
+        frames = msgpack.Unpacker(BytesIO(reply.body)) if is_msgpack else map(json.loads, reply.body.splitlines())
+        frames = [frame for frame in frames if frame["frame"] != "progress"]
         change(frames)
-        reply.body = "".join(json.dumps(frame) + "\n" for frame in frames).encode()
+        reply.body = b"".join(msgpack.dumps(one) if is_msgpack else f"{json.dumps(one)}\n".encode() for one in frames)
 
     return fault
 
@@ -206,6 +211,37 @@ def test_a_reply_without_its_last_frame_is_an_error_and_resume_repeats_nothing(p
     assert (offsets_of(pages, "a"), offsets_of(pages, "b")) == ([*range(2, 10)], [*range(6, 10)])
 
 
+@pytest.mark.parametrize(
+    ("spoil", "error"),
+    [
+        (lambda body: body[:-1], ScanIncompleteError),
+        (lambda body: body[:5], TransportError),
+        (lambda body: b"\xc1" + body, ReplyError),
+        (lambda body: b"<html>" + body, ReplyError),
+    ],
+)
+def test_messagepack_that_is_cut_inside_a_frame_or_broken_is_an_error(proxy, spoil, error):
+    proxy.faults = [lambda reply: setattr(reply, "body", spoil(reply.body))]
+    with pytest.raises(error):
+        list(proxy.client.scan("mqtt", "readings", 0, TEN, cel("n < 0")))
+    [(headers, _)] = proxy.requests
+    assert (headers["content-type"], headers["accept"]) == ("application/msgpack", MSGPACK_FRAMES)
+
+
+def test_the_service_refuses_a_value_that_messagepack_cannot_write(scan):
+    for record, says in [
+        (SegmentRecord(2**64, b""), "/segments/0/records/0/offset"),
+        (SegmentRecord(0, b"", headers={"a": "\ud800"}), "unpaired surrogate"),
+    ]:
+        with pytest.raises(ServiceError, match=says):
+            list(scan(Segment.of_records([record]), ALL))
+
+
+def test_an_empty_list_and_a_start_beyond_a_list_give_no_records(scan):
+    empty = Segment.of_records([])
+    assert [offsets_of(scan(segments, ALL, start=10)) for segments in (empty, [empty, TEN], TEN)] == [[], [], []]
+
+
 def test_a_page_without_progress_keeps_the_offsets_of_the_position(proxy):
     proxy.faults = [rewriting(list.pop)]
     pages, error = until_error(proxy.client.scan("mqtt", "readings", 0, TEN, ALL, count=1))
@@ -257,9 +293,10 @@ def test_pages_arrive_before_the_reply_ends_and_leaving_closes_the_connection(pr
     def serve(server):
         with server.accept()[0] as connection:
             connection.settimeout(60)
-            chunk = f"{json.dumps(frames[0])}\n{json.dumps(frames[1])}\n".encode()
+            chunk = msgpack.dumps(frames[0]) + msgpack.dumps(frames[1])
             connection.sendall(
-                b"HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\n%x\r\n%s\r\n" % (len(chunk), chunk)
+                b"HTTP/1.1 200 OK\r\ncontent-type: %s\r\ntransfer-encoding: chunked\r\n\r\n%x\r\n%s\r\n"
+                % (MSGPACK_FRAMES.encode(), len(chunk), chunk)
             )
             while connection.recv(65536):
                 pass

@@ -3,10 +3,12 @@
 use std::fmt;
 use std::time::SystemTime;
 
+use serde::Serialize;
 use serde_json::Value;
 
-use crate::record::{HeaderValue, wire_header};
-use crate::wire::{Body, base64_of, instant_of};
+use crate::msgpack::{begin_array, pack};
+use crate::record::{GivenHeader, HeaderValue};
+use crate::wire::{Binary, Body, PackedSegments, instant_of};
 
 /// A part of a partition: a list of records, stored bytes, or a file in a store.
 #[derive(Clone)]
@@ -14,22 +16,24 @@ use crate::wire::{Body, base64_of, instant_of};
 pub struct Segment {
     members: Body,
     aborted: Vec<Value>,
+    records: Option<Vec<ListedRecord>>,
+    bytes: Option<Binary>,
 }
 
 impl Segment {
     /// Takes the records themselves, in the order of their offsets. Any broker can use this form.
     pub fn records(records: impl IntoIterator<Item = SegmentRecord>) -> Self {
-        Self::new("records", Vec::from_iter(records.into_iter().map(SegmentRecord::into_json)))
+        Self { records: Some(Vec::from_iter(records.into_iter().map(|record| record.0))), ..Self::new() }
     }
 
     /// Takes records as a log stores them, such as the batches of Kafka's Fetch reply.
     pub fn bytes(stored: impl AsRef<[u8]>) -> Self {
-        Self::new("bytes", base64_of(stored.as_ref()))
+        Self { bytes: Some(Binary(stored.as_ref().to_vec())), ..Self::new() }
     }
 
     /// Names a file that the service reads itself. `path` is relative to the store, and separated by `/`.
     pub fn in_store(store: impl Into<String>, path: impl Into<String>) -> Self {
-        Self::new("store", store.into()).with("path", path.into())
+        Self::new().with("store", store.into()).with("path", path.into())
     }
 
     /// Says how the bytes or the file are laid out. By default their first bytes tell it.
@@ -69,8 +73,8 @@ impl Segment {
         self
     }
 
-    fn new(name: &str, value: impl Into<Value>) -> Self {
-        Self { members: Body::new().with(name, value), aborted: Vec::new() }
+    fn new() -> Self {
+        Self { members: Body::new(), aborted: Vec::new(), records: None, bytes: None }
     }
 
     fn with(mut self, name: &str, value: impl Into<Value>) -> Self {
@@ -78,8 +82,23 @@ impl Segment {
         self
     }
 
-    pub(crate) fn into_json(self) -> Value {
-        self.members.with("aborted", Some(self.aborted).filter(|aborted| !aborted.is_empty())).into()
+    pub(crate) fn pack_all(segments: Vec<Self>) -> PackedSegments {
+        let (mut packed, mut has_listed_records) = (Vec::new(), false);
+        begin_array(&mut packed, segments.len());
+        for Self { members, aborted, records, bytes } in segments {
+            let members = members.with("aborted", Some(aborted).filter(|aborted| !aborted.is_empty()));
+            if let Some(records) = records {
+                has_listed_records |= !records.is_empty();
+                members.pack(&mut packed, Some("records"));
+                pack(&mut packed, &records);
+            } else if let Some(bytes) = bytes {
+                members.pack(&mut packed, Some("bytes"));
+                pack(&mut packed, &bytes);
+            } else {
+                members.pack(&mut packed, None);
+            }
+        }
+        PackedSegments { bytes: packed, has_listed_records }
     }
 }
 
@@ -121,43 +140,46 @@ impl SegmentFormat {
 /// A record for [`Segment::records`].
 #[derive(Debug, Clone)]
 #[must_use]
-pub struct SegmentRecord {
-    members: Body,
-    headers: Vec<Value>,
+pub struct SegmentRecord(ListedRecord);
+
+#[derive(Debug, Clone, Default, Serialize)]
+struct ListedRecord {
+    offset: u64,
+    payload: Option<Binary>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    key: Option<Binary>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    timestamp: Option<u64>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    headers: Vec<GivenHeader>,
 }
 
 impl SegmentRecord {
     /// Takes any payload, also an empty one. Offsets must rise and stay below 2^53, and may have gaps.
     pub fn new(offset: u64, payload: impl AsRef<[u8]>) -> Self {
-        let mut record = Self::tombstone(offset);
-        record.members.set("payload", base64_of(payload.as_ref()));
-        record
+        Self(ListedRecord { offset, payload: Some(Binary(payload.as_ref().to_vec())), ..Default::default() })
     }
 
     /// Makes a record without a payload.
     pub fn tombstone(offset: u64) -> Self {
-        Self { members: Body::new().with("offset", offset).with_nullable("payload", Value::Null), headers: Vec::new() }
+        Self(ListedRecord { offset, ..Default::default() })
     }
 
     /// Sets the record's key.
     pub fn key(mut self, key: impl AsRef<[u8]>) -> Self {
-        self.members.set("key", base64_of(key.as_ref()));
+        self.0.key = Some(Binary(key.as_ref().to_vec()));
         self
     }
 
     /// Sets the record's time, to the microsecond.
     pub fn time(mut self, time: SystemTime) -> Self {
-        self.members.set("timestamp", instant_of(time)["timestamp"].take());
+        self.0.timestamp = instant_of(time)["timestamp"].as_u64();
         self
     }
 
     /// Adds a header. A key may repeat.
     pub fn header(mut self, key: impl AsRef<[u8]>, value: HeaderValue) -> Self {
-        self.headers.push(wire_header(key.as_ref(), value));
+        self.0.headers.push(GivenHeader::new(key.as_ref(), value));
         self
-    }
-
-    fn into_json(self) -> Value {
-        self.members.with("headers", Some(self.headers).filter(|headers| !headers.is_empty())).into()
     }
 }

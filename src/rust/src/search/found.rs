@@ -6,7 +6,7 @@ use serde_json::value::RawValue;
 use crate::error::{Error, Result};
 use crate::payload::{PayloadError, PayloadKind, parse};
 use crate::record::{Header, HeaderValue, first_header};
-use crate::wire::{Base64, Exact, present};
+use crate::wire::{Binary, Exact, present};
 
 /// A record that a search has found. Avro, Protobuf and CBOR come decoded, as JSON.
 #[derive(Debug, Clone)]
@@ -92,18 +92,18 @@ pub(super) struct WireMatch {
     partition: u32,
     offset: u64,
     timestamp: Option<Exact<u64>>,
-    key: Option<Base64>,
+    key: Option<Binary>,
     key_text: Option<String>,
     key_value: Option<Box<RawValue>>,
     #[serde(default)]
     headers: Vec<Header>,
-    header_block: Option<Base64>,
+    header_block: Option<Binary>,
     id: Option<Exact<u128>>,
     schema: Option<String>,
     schema_id: Option<u32>,
     #[serde(default, deserialize_with = "present")]
     payload: Option<Box<RawValue>>,
-    payload_base64: Option<Base64>,
+    payload_base64: Option<Binary>,
     #[serde(default)]
     payload_bytes: u64,
     values: Option<Box<RawValue>>,

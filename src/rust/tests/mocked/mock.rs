@@ -64,7 +64,13 @@ pub async fn accept(listener: &TcpListener) -> (TcpStream, Request) {
     let length = head.lines().find_map(|line| line.strip_prefix("content-length: "));
     let mut body = vec![0; length.map_or(0, |length| length.parse().unwrap())];
     socket.read_exact(&mut body).await.unwrap();
-    (socket.into_inner(), Request { head, body: serde_json::from_slice(&body).unwrap_or_default() })
+    let json = serde_json::from_slice(&body).or_else(|_| rmp_serde::from_slice(&body).map(json_of));
+    (socket.into_inner(), Request { head, body: json.unwrap_or_default() })
+}
+
+/// JSON has no bytes, so they become a list of numbers.
+fn json_of(msgpack: rmpv::Value) -> Value {
+    serde_json::to_value(msgpack).unwrap()
 }
 
 /// The body ends where the connection does.

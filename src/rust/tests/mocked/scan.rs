@@ -166,6 +166,27 @@ async fn a_future_that_is_dropped_after_every_byte_loses_no_page() {
 }
 
 #[tokio::test]
+async fn a_messagepack_reply_that_is_cut_at_any_byte_is_an_error() {
+    let frames = [page(1), end("end_of_visible", 1)].map(|frame| rmp_serde::to_vec(&frame).unwrap()).concat();
+    let whole = frames.len();
+    let (listener, address) = listen().await;
+    tokio::spawn(async move {
+        let head = reply(200, "content-type: application/vnd.winnow.frames+msgpack\r\n", "");
+        for length in 0..=whole {
+            let (mut socket, request) = accept(&listener).await;
+            assert!(request.head.contains("accept: application/vnd.winnow.frames+msgpack"));
+            assert_eq!(request.body["segments"], json!([{ "records": [{ "offset": 1, "payload": b"x" }] }]));
+            socket.write_all(&[head.as_bytes(), &frames[..length]].concat()).await.unwrap();
+        }
+    });
+    let winnow = Winnow::new(address).unwrap();
+    for length in 0..whole {
+        assert!(offsets(scan(&winnow)).await.is_err_and(|error| error.is_retryable()), "{length}");
+    }
+    assert_eq!(offsets(scan(&winnow)).await.unwrap(), [1]);
+}
+
+#[tokio::test]
 async fn scans_share_a_connection_until_one_is_dropped_before_its_end() {
     let (listener, address) = listen().await;
     let chunked =
