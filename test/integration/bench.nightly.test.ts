@@ -5,6 +5,7 @@ import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
+import { CARGO_MS_MAX } from '../setup/rust-tools.js';
 import { orderAt } from '../support/datasets/orders.js';
 import { runBuilt } from '../support/built-program.js';
 
@@ -65,6 +66,12 @@ it('inline scans are compared with another build and the floor', { timeout: BENC
   const { out } = await runBuilt([join(DIST, 'bench/server/inline/main.js'), ...args], BENCHMARKS_MS_MAX);
   expect(tablesIn(out)[0]).toHaveLength(9);
   expect(out.match(/ \| other build( \| [\d.]+){10} \|$/gm)).toHaveLength(3);
+});
+
+it('each client gets the same records as that of another build', { timeout: CARGO_MS_MAX }, async () => {
+  const args = ['--smoke', '--rounds', '1', '--against', ROOT];
+  const { out } = await runBuilt([join(DIST, 'bench/client/main.js'), ...args], CARGO_MS_MAX);
+  expect(tablesIn(out)[0]).toEqual(Array(3 * 4).fill(expect.stringMatching(/( \| [\d.]+){3} \| [1-9]\d* \|$/)));
 });
 
 it('the forms of a segment are compared', { timeout: BENCHMARKS_MS_MAX }, async () => {
