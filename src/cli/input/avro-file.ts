@@ -13,8 +13,10 @@ import { inflateRawSync } from 'node:zlib';
 import { datumEnds } from '../../engine/codec/avro/datum-ends.js';
 import { fingerprintOf } from '../../engine/codec/avro/fingerprint.js';
 import { compileAvro } from '../../engine/codec/avro/schema.js';
+import { copyBytes } from '../../core/copy-bytes.js';
 import { refuse } from '../../core/error-codes.js';
 import { FRAME_BYTES_MAX } from '../../core/limits/limits.js';
+import { bufferOf } from '../../core/record/buffer-of.js';
 import { SCHEMA_ID_MAX } from '../../core/record/header-value.js';
 import { locateSegments } from '../../engine/scan/plan/query.js';
 import { crc32Of } from '../../engine/segment/checksum.js';
@@ -24,6 +26,7 @@ import { unpackZstd } from '../../engine/segment/kafka/zstd.js';
 import { PLAIN_HEADER_BYTES } from '../../engine/segment/plain-frame.js';
 import { UnpackedBytes } from '../../engine/segment/unpacked-bytes.js';
 import type { SchemaInput } from '../../api/scan-request.js';
+import { SharedBuffer } from './buffer-pool.js';
 import type { ByteChunks } from './bytes.js';
 import { CHUNK_BYTES } from './limits.js';
 import { LineChunk, type LineChunks } from './lines.js';
@@ -92,28 +95,34 @@ export async function* avroChunks(source: ByteChunks, baseOffset: number, isSeal
     if (starts.length === 0) return;
     const before = count - starts.length;
     const lines = starts.map((_, index) => before + index + 1);
-    const chunk = new AvroChunk(frames.subarray(0, length), baseOffset + before, lines, starts);
+    const shared = SharedBuffer.take(length);
+    const bytes = shared?.bytes ?? Buffer.allocUnsafe(length);
+    copyBytes(frames.subarray(0, length), bytes, 0);
+    const chunk = new AvroChunk(bytes, baseOffset + before, lines, starts);
     chunk.schemas = schemas;
-    [frames, length, starts] = [frames.subarray(length), 0, []];
+    if (shared !== undefined) chunk.release = shared.hold();
+    frames.fill(0, 0, length);
+    [length, starts] = [0, []];
     yield chunk;
   }
 
+  /** The result is valid until the next call, because the source may overwrite a part with the next one. */
   async function* take(wanted: number): Read<Buffer> {
-    if (held.length < wanted) {
+    let taken = held.subarray(0, wanted);
+    held = held.subarray(wanted);
+    if (taken.length < wanted) {
+      const parts = [Buffer.from(taken)];
       yield* flush();
-      const parts = [held];
-      for (let lacking = wanted - held.length; lacking > 0; lacking -= parts.at(-1)!.length) {
+      for (let lacking = wanted - taken.length; lacking > 0; lacking -= parts.at(-1)!.length) {
         const { value } = await source.next();
         hasEnded = value === undefined;
         const part = value ?? refuse('source_corrupt', `The Avro file is cut off after ${count} records.`);
-        // The source may overwrite a part with the next one. The last part is copied below.
-        parts.push(part.length < lacking ? Buffer.from(part) : part);
+        parts.push(Buffer.from(part.subarray(0, lacking)));
+        held = part.subarray(lacking);
       }
-      held = Buffer.concat(parts);
+      taken = Buffer.concat(parts);
     }
     isBetweenBlocks = false;
-    const taken = held.subarray(0, wanted);
-    held = held.subarray(wanted);
     return taken;
   }
 
@@ -127,9 +136,12 @@ export async function* avroChunks(source: ByteChunks, baseOffset: number, isSeal
     return varints.at > varints.end ? refuseDamage('a number is too long') : value;
   }
 
-  async function* sized(): Read<Buffer> {
+  /** Reads a length, and then that many bytes and `more`. */
+  async function* sized(more = 0): Read<Buffer> {
     const size = yield* long();
-    return yield* take(size >= 0 && size <= BLOCK_BYTES_MAX ? size : refuseDamage('a length is negative or too large'));
+    return yield* take(
+      size >= 0 && size <= BLOCK_BYTES_MAX ? size + more : refuseDamage('a length is negative or too large'),
+    );
   }
 
   function refuseDamage(why: string): never {
@@ -154,24 +166,27 @@ export async function* avroChunks(source: ByteChunks, baseOffset: number, isSeal
     schemas = [{ id: SCHEMA_ID_MAX, source: { kind: 'avro', schema: text } }];
     for (;;) {
       isBetweenBlocks = true;
-      const [datums, packed] = [yield* long(), yield* sized()];
-      if (!sync.equals(yield* take(SYNC_BYTES))) refuseDamage('a sync marker is wrong');
-      const bytes = unpack(packed) ?? refuseDamage("a block doesn't decompress, or not to under 64 MiB");
+      const [datums, block] = [yield* long(), yield* sized(SYNC_BYTES)];
+      const packed = block.subarray(0, -SYNC_BYTES);
+      if (!sync.equals(block.subarray(-SYNC_BYTES))) refuseDamage('a sync marker is wrong');
+      const bytes = bufferOf(unpack(packed) ?? refuseDamage("a block doesn't decompress, or not to under 64 MiB"));
       const ends = datumEnds(schema.root, bytes, datums) ?? refuseDamage("a block doesn't fit the schema");
       let start = 0;
       for (const end of ends) {
-        const datum = bytes.subarray(start, end);
-        start = end;
-        const frameBytes = PLAIN_HEADER_BYTES + prefix.length + datum.length;
+        const frameBytes = PLAIN_HEADER_BYTES + prefix.length + end - start;
         if (length + frameBytes > frames.length) {
           yield* flush();
-          frames = Buffer.alloc(Math.max(CHUNK_BYTES, frameBytes));
+          const capacity = Math.max(CHUNK_BYTES, frameBytes);
+          if (capacity !== frames.length) frames = Buffer.alloc(capacity);
         }
         // Only the offset and the payload's length are set (`segment/plain-frame.ts`).
-        frames.writeBigUInt64LE(BigInt(baseOffset + count++), length + 24);
+        const offset = baseOffset + count++;
+        frames.writeUInt32LE(offset % 2 ** 32, length + 24);
+        frames.writeUInt32LE(Math.floor(offset / 2 ** 32), length + 28);
         frames.writeUInt32LE(frameBytes - PLAIN_HEADER_BYTES, length + 52);
         frames.set(prefix, length + PLAIN_HEADER_BYTES);
-        frames.set(datum, length + frameBytes - datum.length);
+        bytes.copy(frames, length + PLAIN_HEADER_BYTES + prefix.length, start, end);
+        start = end;
         starts.push(length);
         length += frameBytes;
       }

@@ -6,7 +6,8 @@
  * walker (TypeScript or WebAssembly) and the header walker write slots, and the program reads them. They are in `core`
  * because three layers share them.
  *
- * Invariant: only the fields that a kind's comment mentions are meaningful for that kind.
+ * Invariant: only the fields that a kind's comment mentions are meaningful for that kind. The kernel's JSON walker
+ * also puts the range of a number's text into `starts`…`ends`.
  */
 
 /** The path leads nowhere in this payload. */

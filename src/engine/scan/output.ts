@@ -2,6 +2,7 @@
  * The stage after the verdict. Every record that a scan or a fetch delivers leaves through `Output.take`:
  *
  *   verdict ► Output ┬► pages (`pages/filter-pager.ts`) ► decoded records (`describe/`)
+ *                    ├► printed lines (`lines/line-printer.ts`) ► pages
  *                    ├► counts (`count/counter.ts`)
  *                    └► Kafka batches (`fetch/filter-batcher.ts`)
  *
@@ -72,6 +73,20 @@ export interface MatchCounter {
 }
 
 /**
+ * What the printer did with a match. `outside` and `inside` refer to the time range, and mean that nothing was printed.
+ * `declined`: the match must be delivered as a record.
+ */
+export type LineFate = 'printed' | 'outside' | 'inside' | 'declined';
+
+export interface MatchPrinter {
+  /** After `printed`, the line is `frame` in `bytes`. */
+  readonly bytes: Uint8Array;
+  readonly frame: Frame;
+  /** `frame` is `stored`, the program's current record, unless that was rewritten. */
+  take(bytes: Uint8Array, frame: Frame, storedBytes: Uint8Array, stored: Frame): LineFate;
+}
+
+/**
  * How many stand-ins (see `deliverStandIn`) in a slice get an error detail. Finding the detail means decoding the
  * record again, which is slow, and reports show only the first few.
  */
@@ -99,7 +114,11 @@ export class Output {
   reason: Reason = NO_REASON;
   /** True if the counter has counted the record, which is then not delivered. */
   isCounted = false;
+  /** True if a printed line is delivered in place of the record. */
+  isPrinted = false;
   private readonly counter: MatchCounter | undefined;
+  private readonly printer: MatchPrinter | undefined;
+  private storedBytes: Uint8Array = NO_BYTES;
   private readonly rules: OutputRules;
   private readonly factsOf: FactsOfFault;
   private stored: Frame = NO_FRAME;
@@ -107,15 +126,19 @@ export class Output {
   private failed: TableRewriter | RecordRewriter | undefined;
   private standIns = 0;
 
-  constructor(rules: OutputRules, factsOf: FactsOfFault, counter?: MatchCounter) {
+  constructor(rules: OutputRules, factsOf: FactsOfFault, counter?: MatchCounter, printer?: MatchPrinter) {
+    this.printer = printer;
     this.counter = counter;
     this.rules = rules;
     this.factsOf = factsOf;
   }
 
-  /**
-   * True if the record is delivered unchanged. Only then may its bytes be copied later, or be sent still compressed.
-   */
+  /** True if the bytes to deliver are in the buffer that the record was read into. Only then may they be copied later. */
+  get isInReadBuffer(): boolean {
+    return this.bytes === this.storedBytes;
+  }
+
+  /** True if the record is delivered unchanged. Only then may it be sent still compressed. */
   get isAsStored(): boolean {
     return this.frame === this.stored;
   }
@@ -128,8 +151,14 @@ export class Output {
   /** Decides the fate of the stored record `frame`, which is a match or a fault. Rejected records never get here. */
   take(outcome: Outcome, bytes: Uint8Array, frame: Frame): Fate {
     const fate = this.decide(outcome, bytes, frame);
-    this.isCounted = false;
-    if (this.counter === undefined || fate !== 'pass' || this.reason !== NO_REASON) return fate;
+    this.isCounted = this.isPrinted = false;
+    if (fate !== 'pass' || this.reason !== NO_REASON) return fate;
+    const { printer } = this;
+    const line = printer?.take(this.bytes, this.frame, bytes, frame) ?? 'inside';
+    if (line === 'outside') return 'reject';
+    this.isPrinted = line === 'printed';
+    if (this.isPrinted) this.deliverAs(printer!.bytes, printer!.frame);
+    if (this.counter === undefined || line !== 'inside') return fate;
     const counted = this.counter.take(this.bytes, this.frame, this.isAsStored);
     this.isCounted = counted === 'counted';
     if (counted !== 'pending') return fate;
@@ -150,6 +179,7 @@ export class Output {
 
   private decide(outcome: Outcome, bytes: Uint8Array, frame: Frame): Fate {
     this.stored = frame;
+    this.storedBytes = bytes;
     this.failed = undefined;
     this.deliverAs(bytes, frame);
     this.reason = verdictOf(outcome) === SELECTED ? this.rewrite(outcome) : reasonOf(outcome);

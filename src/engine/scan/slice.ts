@@ -42,6 +42,7 @@ import { buildContinuation, type SliceContext } from './pages/filter-pager.js';
 import { ScanBudgets } from './budgets.js';
 import { needsProof, computeHintProof } from './hint-proof.js';
 import { dropVoidHints, HintSampler, type SampledSlice } from './hints/sampler.js';
+import { LinePrinter } from './lines/line-printer.js';
 import { frameFormatOf } from './open-segment.js';
 import { PageBuffers } from './pages/page-buffers.js';
 import { openPagesBytesMax } from './plan/page-bytes.js';
@@ -261,7 +262,8 @@ export class SliceRunner {
     let bufferedBytes = 0;
     const bufferedBytesMax = openPagesBytesMax(spec);
     const frameFormat = frameFormatOf(state.cursor.opened, scan.spec.segments);
-    this.counter = this.createCounter(scan, frameFormat, control);
+    const printer = spec.lines && new LinePrinter(spec.lines, scan.entries[0]!.lowered, scan.matchJson);
+    this.counter = this.createCounter(scan, frameFormat, control, printer);
     const context: SliceContext = {
       spec,
       limits: this.compiler.limits,
@@ -273,6 +275,7 @@ export class SliceRunner {
       pages: [],
       buffers: this.buffers,
       counter: this.counter,
+      printer,
       sparse,
       frontier: Math.max(state.cursor.frontier, (task.chunk?.end ?? 0) - 1),
       heldBack: task.chunk?.heldBack ?? spec.log?.heldBack,
@@ -391,7 +394,12 @@ export class SliceRunner {
     );
   }
 
-  private createCounter(scan: CompiledScan, format: FrameFormat, control: SliceControl): Counter | undefined {
+  private createCounter(
+    scan: CompiledScan,
+    format: FrameFormat,
+    control: SliceControl,
+    lines: LinePrinter | undefined,
+  ): Counter | undefined {
     const { spec, slotRows } = scan;
     if (spec.countBy === undefined) return undefined;
     const { compiler } = this;
@@ -404,6 +412,7 @@ export class SliceRunner {
       topic: spec.topic || undefined,
       partition: spec.partitionId,
       control,
+      lines,
     });
   }
 

@@ -174,6 +174,7 @@ export interface OpenPageState {
   readonly unevaluated: { readonly cells: Float64Array<ArrayBuffer>; readonly count: number } | null;
   readonly runs?: CountedRun[];
   readonly tooLargeOffsets?: number[];
+  readonly unprinted?: number[];
 }
 
 /** The last batch of an open page. The offset and the time are those of its first record. */

@@ -117,7 +117,7 @@ function take(index: i32, at: usize, depth: i32): usize {
     const end = closingQuote(at + 1);
     putKind(slot, hasBackslash && holdsBackslash(at + 1, end) ? SLOT_STRING_ESCAPED : SLOT_STRING);
     putRange(slot, at + 1 - READ_BUFFER_AT, end - READ_BUFFER_AT);
-  } else if (byte <= NUMBER_START_MAX) putJsonNumber(slot, at);
+  } else if (byte <= NUMBER_START_MAX) putRange(slot, at - READ_BUFFER_AT, putJsonNumber(slot, at) - READ_BUFFER_AT);
   else if (byte == 0x74) putKind(slot, SLOT_TRUE);
   else if (byte == 0x66) putKind(slot, SLOT_FALSE);
   else putKind(slot, SLOT_NULL);

@@ -1,7 +1,6 @@
 /** The paths of `--select` and `--count-by`, and the advice about those that no record has. */
-import { stringOf, textAt } from '../../../core/json/text-at.js';
+import { textAt } from '../../../core/json/text-at.js';
 import type { Path } from '../../../core/record/path.js';
-import { csvCell } from '../../../core/safe-text.js';
 import type { HintLine } from '../../../engine/filter/advice/hints.js';
 import { EXPRESSIONS } from '../../../engine/filter/dialect/dialects.js';
 import { nearestWord } from '../../../engine/filter/dialect/nearest-word.js';
@@ -198,14 +197,4 @@ function guessNestedPath(path: Path, payload: PrintedValue): string | undefined 
     if (value?.embedded()?.at(rest) !== undefined) return fieldText(rest, `json(${fieldText(outer)})`);
   }
   return undefined;
-}
-
-/** Returns a row of RFC 4180, without its line end. Null and missing values are empty. */
-export function csvLine(row: Row, isVerbatim: boolean = false): string {
-  const cells = row.map((json = 'null') => {
-    const text = json === 'null' ? '' : json[0] === '"' ? stringOf(json) : json;
-    return csvCell(text, isVerbatim || /^-\d+(\.\d+)?(e[+-]?\d+)?$/i.test(text));
-  });
-  // Write a single empty cell as "", because CSV parsers skip an empty line.
-  return cells.join(',') || '""';
 }

@@ -6,11 +6,11 @@
  */
 import { refuse } from '../../../core/error-codes.js';
 import { hidesFields } from '../../../core/options/filter-options.js';
-import type { RowSpec } from '../../../engine/scan/plan/spec.js';
+import { LINE_BYTES_MAX } from '../../../engine/scan/lines/limits.js';
 import { HIDING_CODECS } from '../../faults.js';
 import { bytesFrom, tracked } from '../../input/bytes.js';
 import { withDockerLines } from '../../input/docker.js';
-import { type LineChunk, type LineChunks, lineChunks } from '../../input/lines.js';
+import { type LineChunk, type LineChunks, LINE_FEED, lineChunks } from '../../input/lines.js';
 import type { PlainFile } from '../../input/open.js';
 import { otherTextKind } from '../../input/text-kind.js';
 import { troubleText } from '../../input/trouble.js';
@@ -18,6 +18,7 @@ import { EncodingWatch } from './encoding.js';
 import type { InputReports } from './input-reports.js';
 import { noTimeText, timeAdvice, timeUsAt } from './line-times.js';
 import { sampleLines } from './sampling.js';
+import type { LineWork } from './search.js';
 import type { Selection } from './selection.js';
 import type { GrepRun } from './shared.js';
 import { grepSpans, mayReadSpans } from './spans.js';
@@ -59,10 +60,14 @@ export class LineReading {
     if (reports.isOpen)
       await printer.message(`${reports.whole.origin.name}: the file was rotated; reading from its start`);
     reports.open();
-    const hasSpans = file !== undefined && run.timePath === undefined && mayReadSpans(question, columns?.names);
+    const hasSpans =
+      file !== undefined &&
+      !(run.timePath !== undefined && options.faults === true) &&
+      mayReadSpans(question, columns?.names);
+    const timed = this.withTimes(chunks);
     let isFirst = true;
     try {
-      for await (const chunk of hasSpans ? this.withSpans(chunks, file) : this.withTimes(chunks)) {
+      for await (const chunk of hasSpans ? this.withSpans(timed, file) : timed) {
         if (isFirst) this.noteKind(chunk);
         isFirst = false;
         if (!sample.isFull) await sampleLines(run, chunk);
@@ -85,7 +90,7 @@ export class LineReading {
   /** Starts to filter the chunk at once, but hands its result to the selection only when `before` is done. */
   private async filterChunk(chunk: LineChunk, before: Promise<void> | undefined): Promise<void> {
     const { selection } = this;
-    const judged = this.run.search.lines(chunk, this.run.question, this.countedRowsOf(chunk));
+    const judged = this.run.search.lines(chunk, this.run.question, this.workFor(chunk));
     await Promise.allSettled([before, judged]);
     try {
       await selection.takeLines(await judged);
@@ -109,7 +114,7 @@ export class LineReading {
       yield chunk;
       if (!run.sample.isFull || chunk.next === undefined || chunk.next.position >= file.source.length) continue;
       await this.turns.at(-1);
-      const spanRun = { ...run, headMs: clock.nowMs() - startMs, countBy: () => this.countedRowsOf(chunk) };
+      const spanRun = { ...run, headMs: clock.nowMs() - startMs, work: () => this.workFor(chunk) };
       const rest = await grepSpans(spanRun, file, chunk.next, (lines) => selection.takeLines(lines), selection.signal);
       if (selection.isStopped) return;
       const isSealed = run.options.unsealed !== true;
@@ -120,15 +125,22 @@ export class LineReading {
     }
   }
 
-  /**
-   * Returns the row spec of `--count-by` if workers may count this chunk. They return only counts, so first one match
-   * must be decoded here: the advice about a mistyped path needs that match as its example.
-   */
-  private countedRowsOf({ schemas }: LineChunk): RowSpec | undefined {
-    const rows = this.selection.countedRows;
-    if (rows === undefined || this.run.columns!.example === undefined) return undefined;
+  /** Returns what workers do with the matches of this chunk, or of the spans that follow it. */
+  private workFor(chunk: LineChunk): LineWork {
+    const { options, question, columns, printer } = this.run;
+    const { timePath, countedRows } = this.selection;
+    const isAvro = chunk.schemas !== undefined;
+    const times = timePath && { path: timePath, sinceUs: question.sinceUs, untilUs: question.untilUs };
+    const print = printer.linePrint(columns?.spec, times !== undefined);
+    const isWanted = (times ?? print) !== undefined && options.faults !== true;
+    // A page has no room for a very long line, and the last line of an input may lack its line feed.
+    const isFit = isWanted && !chunk.hasLineOver(LINE_BYTES_MAX) && (isAvro || chunk.bytes.at(-1) === LINE_FEED);
+    const lines = isFit ? { isAvro, times, print } : undefined;
+    // The advice about a mistyped path needs one match as its example. With `lines`, workers deliver the first one.
+    const mayCount = lines !== undefined || (times === undefined && columns?.example !== undefined);
     // A worker sees the records of an Avro file as those of a log, with a partition and a schema id that are made up.
-    return schemas === undefined || rows.fields.every(({ root }) => root === 'payload') ? rows : undefined;
+    const hasFields = !isAvro || countedRows?.fields.every(({ root }) => root === 'payload') === true;
+    return { lines, countBy: mayCount && hasFields ? countedRows : undefined };
   }
 
   /** The first chunk shows whether the text is of another kind, such as CSV. */

@@ -5,9 +5,12 @@
 import { fstatSync } from 'node:fs';
 import { masked } from '../../../core/safe-text.js';
 import type { Readable } from '../../../engine/scan/describe/record-decoder.js';
+import { csvLine, objectLine } from '../../../engine/scan/lines/row-line.js';
+import type { LinePrint, RowSpec } from '../../../engine/scan/plan/spec.js';
 import { COLOURED_CHARACTERS_MAX } from '../../input/limits.js';
 import type { GrepArguments } from './arguments.js';
-import { csvLine, type Row } from './columns.js';
+import type { Row } from './columns.js';
+import type { PrintedLines } from './printed-lines.js';
 import type { Payloads } from '../payloads.js';
 import type { GrepMatch } from './search.js';
 import type { GrepStatus } from './status.js';
@@ -23,6 +26,11 @@ const TEXT = String.raw`"(?:[^"\\]|\\.)*"?`;
 /** A string and, if it is a key, the scalar after it. */
 const MEMBER = new RegExp(String.raw`(${TEXT})( *: *(?:${TEXT}|[\w.+-]*))?`, 'g');
 const NEWLINE = Buffer.from('\n');
+const COLON = Buffer.from(':');
+const NO_BYTES = Buffer.alloc(0);
+
+/** Copying this many bytes costs more than a system call. */
+const OWN_WRITE_BYTES_MIN = 64 * 1024;
 
 /** Flush once this much decoded output is buffered. It is several ordinary pages, so each is still one write. */
 const PENDING_LENGTH_MAX = 16 * 1024 * 1024;
@@ -81,15 +89,37 @@ export class GrepPrinter {
       this.csv(options.select !== undefined ? this.columnNames : ['"count"', ...this.columnNames]);
   }
 
+  /** Returns how workers print matches, or undefined if this thread does. `rows` are the fields of `--select`. */
+  linePrint(rows: RowSpec | undefined, hasTimes: boolean): LinePrint | undefined {
+    const { json, raw, csv, codec, count, countBy, every, filesWithMatches, quiet, verbatim = false } = this.options;
+    const common = { names: this.columnNames, isVerbatim: verbatim };
+    if ((countBy ?? every) !== undefined) return undefined;
+    if (count || filesWithMatches || quiet) return hasTimes ? { form: 'nothing', ...common } : undefined;
+    if (this.isTerminal || this.isColoured || raw === true) return undefined;
+    if (rows !== undefined) return { form: csv === true ? 'csv' : 'object', rows, ...common };
+    if (json === true) return { form: 'json', ...common };
+    return PIPED_AS_STORED.includes(codec) ? undefined : { form: 'payload', ...common };
+  }
+
+  /** Prints what workers have made as `linePrint` said. */
+  lines({ file, name }: Origin, lines: PrintedLines): Promise<void> | void {
+    const { json, withFilename, lineNumber } = this.options;
+    const before = json ? shown(`{"file":${JSON.stringify(file)},"line":`) : withFilename ? `${name}:` : '';
+    const after = json ? NO_BYTES : lineNumber ? COLON : undefined;
+    const bytes = before === '' && after === undefined ? lines.bytes : lines.withPrefix(Buffer.from(before), after);
+    // PERF: a large block is written by itself, because joining it with other output would copy it.
+    if (bytes.length >= OWN_WRITE_BYTES_MIN) void this.flush();
+    this.pending.push(bytes);
+    this.decodedLength += bytes.length;
+    if (bytes.length >= OWN_WRITE_BYTES_MIN || this.isFull) return this.flush();
+  }
+
   /** Prints the record or, with `--select`, its `row`. PERF: it returns a promise only if it has to wait. */
   record(origin: Origin, found: GrepMatch, row: Row | undefined): Promise<void> | void {
     const { options, payloads } = this;
     if (options.json === true) return this.object(origin, found);
     if (options.csv === true) return this.csv(row!);
-    if (row !== undefined) {
-      const members = row.map((value = 'null', at) => `${this.columnNames[at]}:${value}`);
-      return this.payload(origin, found, `{${members.join(',')}}`);
-    }
+    if (row !== undefined) return this.payload(origin, found, objectLine(this.columnNames, row));
     if (payloads.isPlain(found) || (!this.isTerminal && PIPED_AS_STORED.includes(options.codec)))
       return this.payload(origin, found, undefined);
     const print = ({ json, isPlain }: Readable): void => this.payload(origin, found, isPlain ? undefined : json);
@@ -131,7 +161,7 @@ export class GrepPrinter {
     // Clear the status line even for a pipe, which may end on the same terminal, as with `| jq`.
     if (!this.isToFile) this.status.clearForOutput();
     this.decodedLength = 0;
-    const bytes = Buffer.concat(this.pending.splice(0));
+    const bytes = this.pending.length === 1 ? this.pending.pop()! : Buffer.concat(this.pending.splice(0));
     this.written = new Promise((resolve) => process.stdout.write(bytes, () => resolve()));
     if (this.isTerminal && process.stdout.writableLength === 0) this.status.resume();
     return this.written;

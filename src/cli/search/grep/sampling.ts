@@ -9,7 +9,7 @@ import type { SearchEnd, SearchQuery } from '../../../search/query.js';
 import { SAMPLE_RECORDS_MAX } from '../../../engine/scan/hints/rules.js';
 import type { LineChunk } from '../../input/lines.js';
 import { forEveryRecord } from './question.js';
-import { foundOf, type GrepLog } from './search.js';
+import { foundOf, type GrepLog, type GrepMatch } from './search.js';
 import type { GrepRun } from './shared.js';
 
 /** The topics or partitions of an address that give records for hints. Each takes a search of its own. */
@@ -23,7 +23,7 @@ interface SampledPart extends Pick<SearchQuery, 'offsets'>, Pick<GrepLog, 'parti
 export async function sampleLines(run: GrepRun, chunk: LineChunk): Promise<void> {
   const { question, search, sample, rewrittenSample } = run;
   for (let at = 0; at < chunk.lines.length && !sample.isFull; at++) sample.add(chunk.record(at));
-  await rewrittenSample?.fill((await search.lines(chunk, forEveryRecord(question))).found);
+  await rewrittenSample?.fill((await search.lines(chunk, forEveryRecord(question))).found as Iterable<GrepMatch>);
 }
 
 /** Each topic with records gives an equal share, or the hints would be about the oldest topic alone. */

@@ -4,9 +4,13 @@
  */
 import { Refusal, refuse } from '../../../core/error-codes.js';
 import { type LogRecord, splitDeliveredRecord } from '../../../engine/scan/describe/record-decoder.js';
-import { type CountedRun, type PlainPage, recordsOf, timestampOf } from '../../../engine/scan/pages/plain-page.js';
+import {
+  type CountedRun,
+  type DeliveredRecord,
+  type PlainPage,
+  timestampOf,
+} from '../../../engine/scan/pages/plain-page.js';
 import type { ScanQuery } from '../../../engine/scan/plan/query.js';
-import type { RowSpec } from '../../../engine/scan/plan/spec.js';
 import type { FoundRecord, SearchEvent, SearchQuery } from '../../../search/query.js';
 import { search } from '../../../search/search.js';
 import type { LeftOut } from '../../../api/page.js';
@@ -14,7 +18,9 @@ import { addLeftOut } from '../../faults.js';
 import { filterOf, type GivenFilter } from '../../filter-options.js';
 import type { LineChunk } from '../../input/lines.js';
 import { createCliContext, type LocalEngine } from '../../local-engine.js';
+import { type PrintedLines, splitPage } from './printed-lines.js';
 import { type GrepQuery, isRewritten } from './question.js';
+import { PRINT_BUDGETS, SPAN_BUDGETS } from '../reader/limits.js';
 import { BUDGETS, NORMAL_STOPS, queryOf, readAll } from '../reader/read.js';
 
 /**
@@ -31,9 +37,12 @@ export type GrepMatch = { readonly payload: Buffer | null; readonly fault?: stri
     }
 );
 
+/** What workers do with the matches of some lines, instead of returning them. */
+export type LineWork = Pick<ScanQuery, 'countBy' | 'lines'>;
+
 /** The result of some lines. */
 export interface GrepResult {
-  readonly found: Iterable<GrepMatch>;
+  readonly found: Iterable<GrepMatch | PrintedLines>;
   /** The matches that were only counted, and are not in `found`. */
   readonly counted?: number;
   /** The matches that a worker has counted for `--count-by` or `--every`. They aren't in `found` either. */
@@ -69,17 +78,22 @@ export class GrepSearch {
 
   /**
    * Filters a chunk of lines. The engine returns only offsets, because we have the lines already, unless it rewrites
-   * them.
+   * or prints them.
    */
-  async lines(chunk: LineChunk, question: GrepQuery = this.question, countBy?: RowSpec): Promise<GrepResult> {
+  async lines(
+    chunk: LineChunk,
+    question: GrepQuery = this.question,
+    { countBy, lines }: LineWork = {},
+  ): Promise<GrepResult> {
     const { filter, isInverted } = question;
-    const wantsRecords = isRewritten(question);
+    const wantsRecords = isRewritten(question) || lines !== undefined;
     const pages: PlainPage[] = [];
     const query: ScanQuery = {
       ...queryOf(chunk, { id: 'asked', ...filter }),
       reply: wantsRecords ? 'records' : 'offsets',
       countBy,
-      budgets: { ...BUDGETS, pages: 0 },
+      lines,
+      budgets: { ...BUDGETS, count: SPAN_BUDGETS.count, ...(lines && PRINT_BUDGETS), pages: 0 },
     };
     const engineInverts = isInverted && (wantsRecords || countBy !== undefined);
     const reading = { query, ...(engineInverts && { search: { isInverted } }) };
@@ -100,7 +114,7 @@ export class GrepSearch {
     if (failure === undefined && examined !== chunk.lines.length)
       throw new Error('the engine and the command count lines differently');
     const found = wantsRecords
-      ? deliveredLines(chunk, pages)
+      ? deliveredLines(chunk, pages, isRewritten(question))
       : storedLines(chunk, pages, examined, isInverted && !engineInverts);
     return { found, runs: pages.flatMap(({ runs = [] }) => runs), examined, unvalidated, leftOut, failure };
   }
@@ -147,14 +161,21 @@ function* storedLines(
   }
 }
 
-function* deliveredLines(chunk: LineChunk, pages: readonly PlainPage[]): Generator<GrepMatch> {
-  for (const delivered of pages.flatMap(recordsOf)) {
+function* deliveredLines(
+  chunk: LineChunk,
+  pages: readonly PlainPage[],
+  mayBeRewritten: boolean,
+): Generator<GrepMatch | PrintedLines> {
+  const lineOf = (offset: number): number => chunk.lines[offset - chunk.firstOffset]!;
+  const matchOf = (delivered: DeliveredRecord): GrepMatch => {
     const { offset, fault } = delivered;
     const stored = chunk.record(offset - chunk.firstOffset);
+    if (!mayBeRewritten) return Object.assign(stored, { offset, fault });
     const payload = splitDeliveredRecord(delivered).payload!;
     const isText = fault === undefined && stored.schemas === undefined;
-    yield { ...stored, payload: isText ? withLineEndOf(stored.payload, payload) : payload, offset, fault };
-  }
+    return { ...stored, payload: isText ? withLineEndOf(stored.payload, payload) : payload, offset, fault };
+  };
+  for (const page of pages) yield* splitPage(page, lineOf, matchOf);
 }
 
 /** A carriage return before the line feed is no part of the payload, but it is printed. */

@@ -6,6 +6,7 @@
  * the third, and stops. The readers see that in `signal`.
  */
 import type { Path } from '../../../core/record/path.js';
+import { isInRange } from '../../../engine/scan/lines/line-time.js';
 import type { CountedRun } from '../../../engine/scan/pages/plain-page.js';
 import type { RowSpec } from '../../../engine/scan/plan/spec.js';
 import { TOO_LARGE_DECODED } from '../../faults.js';
@@ -13,14 +14,16 @@ import { troubleText } from '../../input/trouble.js';
 import { isTooLarge } from '../payloads.js';
 import type { InputReports } from './input-reports.js';
 import { noTimeText, timeUsAt, zoneNote } from './line-times.js';
+import { PrintedLines } from './printed-lines.js';
 import { faultOf, noteMissingSchema } from './record-faults.js';
+import type { InputReport } from './report.js';
 import type { GrepMatch, GrepResult } from './search.js';
 import type { GrepRun } from './shared.js';
 
 export class Selection {
   /** The matches after which the input ends, or Infinity. */
   readonly limit: number;
-  /** Set for lines whose times are read from a field. Workers can't do that, so they must not count such matches. */
+  /** Set for lines whose times are read from a field. */
   timePath: Path | undefined;
   private readonly run: GrepRun;
   private readonly reports: InputReports;
@@ -59,7 +62,6 @@ export class Selection {
   /** The row spec if workers may do the counting. They may not with `-m` or `--strict`, which stop at one record. */
   get countedRows(): RowSpec | undefined {
     const { options, columns, tally, limit } = this.run;
-    if (this.timePath !== undefined) return undefined;
     return tally !== undefined && limit === Infinity && options.strict !== true ? columns!.spec : undefined;
   }
 
@@ -78,12 +80,19 @@ export class Selection {
   }
 
   /** Takes matches and bad records. */
-  async take(records: Iterable<GrepMatch>): Promise<void> {
+  async take(records: Iterable<GrepMatch | PrintedLines>): Promise<void> {
     const { run } = this;
-    const { options, question, payloads, columns, tally, printer, status, outcome } = run;
+    const { options, question, payloads, columns, tally, printer, outcome } = run;
     const prints = options.count !== true && options.filesWithMatches !== true && options.quiet !== true;
     for (const found of records) {
       if (this.isStopped) break;
+      if (found instanceof PrintedLines) {
+        found.count = Math.min(found.count, this.limit - this.selected);
+        const printing = prints ? printer.lines(this.reports.whole.origin, found) : undefined;
+        this.addSelected(this.reports.whole, found.count);
+        if (printing !== undefined) await printing;
+        continue;
+      }
       const report = this.reports.of('record' in found ? found.topic : undefined);
       if (found.fault !== undefined) {
         await report.skip(found, found.fault, () => faultOf(run, found, found.fault!));
@@ -109,10 +118,7 @@ export class Selection {
         continue;
       }
       if (report.selected === 0 && this.namesAtOnce) printer.name(report.origin.name);
-      status.selected += 1;
-      report.selected += 1;
-      this.selected += 1;
-      if (this.selected >= this.limit) this.meetLimit();
+      this.addSelected(report, 1);
       if (printer.isFull) await printer.flush();
     }
     if (payloads.trouble !== undefined && !outcome.hasToldOfRegistry) {
@@ -168,14 +174,18 @@ export class Selection {
       const { json } = await payloads.readable(found);
       const fault = { reason: 'no_time', detail: noTimeText(json, this.timePath!, options.timeField) };
       await this.reports.whole.skip(found, fault.reason, async () => fault);
-    } else if (timeUs >= (sinceUs ?? -Infinity) && timeUs < (untilUs ?? Infinity)) {
+    } else if (isInRange(question, timeUs)) {
       return true;
     }
     outcome.hasMatchOutOfRange = true;
     return false;
   }
 
-  private meetLimit(): void {
+  private addSelected(report: InputReport, count: number): void {
+    this.run.status.selected += count;
+    report.selected += count;
+    this.selected += count;
+    if (this.selected < this.limit) return;
     this.run.outcome.hasMetLimit = true;
     if (this.run.options.quiet === true) this.run.stopAll();
     else this.stop();

@@ -6,21 +6,28 @@
  * isn't UTF-8, and a file that is replaced.
  */
 import { bufferOf } from '../../../core/record/buffer-of.js';
-import { type PlainPage, recordsOf } from '../../../engine/scan/pages/plain-page.js';
+import type { PlainPage } from '../../../engine/scan/pages/plain-page.js';
 import { locateSegments, type ScanQuery } from '../../../engine/scan/plan/query.js';
-import type { RowSpec } from '../../../engine/scan/plan/spec.js';
 import { mayHaveParts } from '../../input/docker.js';
 import type { LinePosition } from '../../input/lines.js';
 import type { PlainFile } from '../../input/open.js';
 import type { GrepArguments } from './arguments.js';
 import { isUtf8Between } from './encoding.js';
+import { splitPage } from './printed-lines.js';
 import type { GrepQuery } from './question.js';
-import type { GrepResult, GrepMatch, GrepSearch } from './search.js';
+import type { GrepResult, GrepMatch, GrepSearch, LineWork } from './search.js';
 import type { GrepStatus } from './status.js';
 import { type LineSpan, textSpans } from '../reader/line-spans.js';
 import { BUDGETS, queryOf, type SourceRead } from '../reader/read.js';
 import { holdPages, mayReadOffsets, readSpans } from '../reader/read-spans.js';
-import { CUT_STRIDE_BYTES, SPAN_BUDGETS, SPAN_BYTES_MIN, SPAN_MS, STRIDE_LINES } from '../reader/limits.js';
+import {
+  CUT_STRIDE_BYTES,
+  PRINT_BUDGETS,
+  SPAN_BUDGETS,
+  SPAN_BYTES_MIN,
+  SPAN_MS,
+  STRIDE_LINES,
+} from '../reader/limits.js';
 
 export interface SpanRun {
   readonly options: GrepArguments;
@@ -32,8 +39,8 @@ export interface SpanRun {
   readonly limit: number;
   /** How long the lines before the first span took. Without it, the first spans have the full size. */
   readonly headMs?: number;
-  /** Returns the row spec of `--count-by`, if workers may count the next span. */
-  readonly countBy?: () => RowSpec | undefined;
+  /** What workers do with the matches of the next span. */
+  readonly work?: () => LineWork;
 }
 
 /** False if the filter or the output may use `record.offset`, which skips blank lines, unlike a span's offsets. */
@@ -51,7 +58,7 @@ export async function grepSpans(
   strideBytes = Math.min(CUT_STRIDE_BYTES, Math.ceil(from.position / from.line) * STRIDE_LINES),
 ): Promise<LinePosition> {
   const { engine } = run.search;
-  let onlyCounts = run.options.count === true && run.limit === Infinity;
+  let onlyCounts = run.options.count === true && run.limit === Infinity && run.work?.().lines === undefined;
   let place = from;
   if (stop.aborted) return place;
   // Size the first spans for half the measured speed, because at least two of them share the first thread.
@@ -95,18 +102,20 @@ function spanBytesAfter(bytes: number, tookMs: number): number {
 
 /** Returns undefined if a line may be too long for a page. A last line without a line feed is left, because it may grow. */
 function readingOf(
-  { search: { engine }, question: { filter, isInverted }, countBy }: SpanRun,
+  { search: { engine }, question: { filter, isInverted }, work }: SpanRun,
   { store, path }: PlainFile,
   span: LineSpan,
   onlyCounts: boolean,
 ): SourceRead | undefined {
   if (span.lineBytesMax > engine.replyBytesMax) return undefined;
   const place = locateSegments([{ format: 'ndjson', store, path, base_offset: 1, sealed: false }]);
+  const { countBy, lines } = work?.() ?? {};
   const query: ScanQuery = {
     ...queryOf({ place }, { id: 'asked', ...filter }),
     reply: onlyCounts ? 'count' : 'records',
-    countBy: countBy?.(),
-    budgets: { ...BUDGETS, ...SPAN_BUDGETS },
+    countBy,
+    lines,
+    budgets: { ...BUDGETS, ...SPAN_BUDGETS, ...(lines && PRINT_BUDGETS) },
   };
   return { query, span: { ...span, numbersLines: true }, ...(isInverted && { search: { isInverted } }) };
 }
@@ -116,8 +125,9 @@ function findingsOf(page: PlainPage, linesBefore: number): GrepResult {
   const counts = { examined, unvalidated, leftOut };
   if (frames === undefined) return { found: [], counted: matched, ...counts };
   // For `ndjson`, a record's frame is the line itself.
-  const found = recordsOf(page).map(({ offset, frame, fault }): GrepMatch => ({
-    line: linesBefore + offset,
+  const lineOf = (offset: number): number => linesBefore + offset;
+  const found = splitPage(page, lineOf, ({ offset, frame, fault }): GrepMatch => ({
+    line: lineOf(offset),
     payload: bufferOf(frame),
     fault,
   }));

@@ -35,6 +35,12 @@ export const STRIDE_LINES = 8192;
  */
 export const SPAN_BUDGETS = { count: 32_768, pages: 16 } as const;
 
+/**
+ * Replaces some of SPAN_BUDGETS if workers print the lines. A worker reuses the buffer of a page of this size, whereas
+ * larger ones cause full garbage collections. A span is abandoned if it prints four times its own 32 MiB.
+ */
+export const PRINT_BUDGETS = { max_reply_bytes: MIB, pages: 128 } as const;
+
 /** How many bytes are searched for a cut: few at first, then enough for two lines of the default payload limit. */
 export const CUT_SEARCH_BYTES: readonly number[] = [4096, 64 * 1024, 2 * MIB];
 

@@ -3,6 +3,7 @@
  * decoders validate each datum afterwards.
  */
 import type { AvroType } from './schema.js';
+import { type UniformType, uniformTypeOf } from './uniform-types.js';
 
 /** Bounds the recursion. The decoders later reject single datums at a far lower depth. */
 const DEPTH_MAX = 1000;
@@ -14,64 +15,85 @@ const VALUES_MAX = 2 ** 28;
  */
 const ENDS_KEPT = 2 ** 16;
 
-const FIXED_BYTES: Partial<Record<AvroType['kind'], number>> = { null: 0, boolean: 1, float: 4, double: 8 };
-
 /** Returns undefined unless exactly `count` datums of `root` fill `bytes`. */
 export function datumEnds(root: AvroType, bytes: Uint8Array, count: number): Iterable<number> | undefined {
-  let at = 0;
-  let values = 0;
-  /** Inexact beyond 2^53, where no length is valid. */
-  const long = (): number => {
+  if (count < 0 || count > VALUES_MAX) return undefined;
+  const type = uniformTypeOf(root);
+  const cursor = new SkippingCursor(bytes, 0);
+  const kept: number[] = [];
+  for (let index = 0; index < count; index++) {
+    if (!cursor.skip(type, 0)) return undefined;
+    if (index < ENDS_KEPT) kept.push(cursor.at);
+  }
+  function* all(): Generator<number> {
+    yield* kept;
+    const rest = new SkippingCursor(bytes, kept.at(-1)!);
+    for (let index = kept.length; index < count && rest.skip(type, 0); index++) yield rest.at;
+  }
+  if (cursor.at !== bytes.length) return undefined;
+  return count === kept.length ? kept : all();
+}
+
+class SkippingCursor {
+  at: number;
+  private readonly bytes: Uint8Array;
+  private values = 0;
+
+  constructor(bytes: Uint8Array, at: number) {
+    this.bytes = bytes;
+    this.at = at;
+  }
+
+  /** Returns false if the bytes don't fit the type. */
+  skip(type: UniformType | undefined, depth: number): boolean {
+    if (type === undefined || depth > DEPTH_MAX || ++this.values > VALUES_MAX) return false;
+    if (type.size >= 0) return this.pass(type.size);
+    const { kind, children } = type;
+    switch (kind) {
+      case 'string':
+      case 'bytes':
+        return this.pass(this.long());
+      case 'union':
+        return this.skip(children[this.long()], depth + 1);
+      case 'record':
+        for (let field = 0; field < children.length; field++) if (!this.skip(children[field], depth + 1)) return false;
+        return true;
+      case 'array':
+      case 'map':
+        for (let items = this.long(); items !== 0; items = this.long()) {
+          // A negative count is followed by the length of its items.
+          if (items < 0 && !this.pass(this.long())) return false;
+          for (; items > 0; items--)
+            if ((kind === 'map' && !this.pass(this.long())) || !this.skip(children[0], depth + 1)) return false;
+        }
+        return this.pass(0);
+      default:
+        this.long();
+        return this.pass(0);
+    }
+  }
+
+  private pass(length: number): boolean {
+    return length >= 0 && (this.at += length) <= this.bytes.length;
+  }
+
+  /** Inexact beyond 2^53, where no length is valid. PERF: V8 computes the first three bytes without doubles. */
+  private long(): number {
     let zigzag = 0;
-    for (let scale = 1; scale < 2 ** 70; scale *= 128) {
-      const byte = bytes[at++] ?? 0;
+    for (let shift = 0; shift < 21; shift += 7) {
+      const byte = this.bytes[this.at++] ?? 0;
+      zigzag |= (byte & 0x7f) << shift;
+      if (byte < 0x80) return (zigzag >> 1) ^ -(zigzag & 1);
+    }
+    return this.wideLong(zigzag);
+  }
+
+  private wideLong(zigzag: number): number {
+    for (let scale = 2 ** 21; scale < 2 ** 70; scale *= 128) {
+      const byte = this.bytes[this.at++] ?? 0;
       zigzag += (byte & 0x7f) * scale;
       if (byte < 0x80) break;
     }
     return zigzag % 2 === 0 ? zigzag / 2 : -(zigzag + 1) / 2;
-  };
-  const pass = (length: number): boolean => length >= 0 && (at += length) <= bytes.length;
-  const skip = (type: AvroType | undefined, depth: number): boolean => {
-    if (type === undefined || depth > DEPTH_MAX || ++values > VALUES_MAX) return false;
-    switch (type.kind) {
-      case 'int':
-      case 'long':
-      case 'enum':
-        long();
-        return at <= bytes.length;
-      case 'bytes':
-      case 'string':
-        return pass(long());
-      case 'union':
-        return skip(type.branches[long()], depth + 1);
-      case 'record':
-        for (const field of type.fields) if (!skip(field.type, depth + 1)) return false;
-        return true;
-      case 'array':
-      case 'map':
-        for (let items = long(); items !== 0; items = long()) {
-          // A negative count is followed by the length of its items.
-          if (items < 0 && !pass(long())) return false;
-          for (; items > 0; items--) {
-            if (type.kind === 'map' && !pass(long())) return false;
-            if (!skip(type.kind === 'map' ? type.values : type.items, depth + 1)) return false;
-          }
-        }
-        return at <= bytes.length;
-      default:
-        return pass(type.kind === 'fixed' ? type.size : FIXED_BYTES[type.kind]!);
-    }
-  };
-  if (count < 0 || count > VALUES_MAX) return undefined;
-  const kept: number[] = [];
-  for (let index = 0; index < count; index++) {
-    if (!skip(root, 0)) return undefined;
-    if (index < ENDS_KEPT) kept.push(at);
   }
-  function* all(): Generator<number> {
-    yield* kept;
-    [at, values] = [kept.at(-1)!, 0];
-    for (let index = kept.length; index < count && skip(root, 0); index++) yield at;
-  }
-  return at === bytes.length ? all() : undefined;
 }

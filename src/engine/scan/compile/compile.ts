@@ -44,6 +44,7 @@ import type { RegexEngine } from '../../filter/text/regex.js';
 import { decodeFromThread } from '../../../api/msgpack.js';
 import type { ResolvedPolicy, PagePolicy } from '../../../api/policy.js';
 import { createSlotReader, SlotRows } from '../count/slot-rows.js';
+import { createLineReader, MatchJson } from '../lines/match-json.js';
 import { noCounters } from '../counters.js';
 import type { FilterEntrySpec, FilterSetSpec, FilterSpec, FilterTextSpec, ScanSpec } from '../plan/spec.js';
 import { withSparsePolicy } from '../fault-policy.js';
@@ -87,6 +88,8 @@ export interface CompiledFilterSet {
   readonly columns: FilterColumns;
   /** Set if the spec has `countBy`, and the values to count can be taken from the fields that the program reads. */
   readonly slotRows: SlotRows | undefined;
+  /** Set if the spec has `lines`, and printing them needs the JSON of each match. */
+  readonly matchJson: MatchJson | undefined;
 }
 
 export interface CompiledScan extends CompiledFilterSet {
@@ -275,10 +278,10 @@ export class ScanCompiler {
     const schemas = yield* this.schemaCache.seenInSteps(sent.schemas, sent.isSparse);
     // Warnings and decoders compile the spec's schemas again, and must not fail at an unusable one.
     const spec = { ...sent, schemas: sent.schemas.filter(({ id }) => !schemas.unusable.has(id)) };
-    const { filtersKey, filters, isSparse, countBy } = spec;
+    const { filtersKey, filters, isSparse, countBy, lines } = spec;
     if (filtersKey === undefined) return { spec, schemas, list: { filters, bytes: entriesBytes(filters.length) } };
     // The same filters compile to something else for a caller who sees other schemas.
-    const key = JSON.stringify([filtersKey, schemas.key, isSparse, countBy]);
+    const key = JSON.stringify([filtersKey, schemas.key, isSparse, countBy, lines]);
     let list = this.lists.get(key);
     if (list === undefined) {
       if (packedFilters === undefined) throw new Error('a spec with a filtersKey came without its packed filters');
@@ -336,7 +339,7 @@ export class ScanCompiler {
       const filters = results.map((result, i) =>
         entries[i]!.refusal === undefined && result !== undefined && 'filter' in result ? result.filter : REFUSED,
       );
-      const linking = this.link(programKey, filters, schemas, spec.countBy);
+      const linking = this.link(programKey, filters, schemas, spec);
       const bytes = (cost.bytes = programBytes(spec, results));
       program = yield* this.programs.addScan(programKey, keys, bytes, withMembers(linking, { results }));
     }
@@ -410,19 +413,21 @@ export class ScanCompiler {
     key: string,
     filters: readonly RunnableFilter[],
     schemas: SeenSchemas,
-    countBy?: FilterSetSpec['countBy'],
+    { countBy, lines }: Pick<FilterSetSpec, 'countBy' | 'lines'> = {},
   ): Steps<LinkedFilters> {
     const stages = new StageClock(this.clock);
     const inputs = programInputs(this.regex, this.limits, this.kernel, this.tape);
     const lowered = filters.map(asJudged);
     const reader = countBy && createSlotReader(lowered[0]!, countBy);
+    const lineReader = lines && createLineReader(lowered[0]!, lines);
+    const readers = [reader, lineReader].filter((one) => one !== undefined);
     const timed: typeof inputs = {
       ...inputs,
       makeWalker: (...wanted) => stages.timed(inputs.makeWalker(...wanted)),
       makeSchemaWalker: (...wanted) => stages.timedBySchema(inputs.makeSchemaWalker(...wanted)),
     };
     const { isIndexed, kernel } = this;
-    const options = { isIndexed, isCounting: true, finder: schemas, kernel, readers: reader ? [reader] : [] };
+    const options = { isIndexed, isCounting: true, finder: schemas, kernel, readers };
     const program = lowered.some(({ asTable }) => asTable !== undefined)
       ? yield* TableProgram.create(
           lowered,
@@ -439,7 +444,9 @@ export class ScanCompiler {
         `${schemas.find(id)?.hash ?? ''}${schemas.find(id)?.isEncrypted === true ? ' encrypted' : ''}`,
     });
     this.sweep();
-    return { filters, program, stages, columns, slotRows: reader && new SlotRows(program.places, reader, countBy) };
+    const slotRows = reader && new SlotRows(program.places, reader, countBy);
+    const matchJson = lineReader && new MatchJson(program.places, lineReader, lines, kernel);
+    return { filters, program, stages, columns, slotRows, matchJson };
   }
 
   private sweep(): void {
@@ -452,11 +459,15 @@ export class ScanCompiler {
 }
 
 /** A sparse scan leaves out a filter whose expected digest or saved options differ, so the key includes both. */
-function programKeyOf({ filters, isSparse, countBy }: ScanSpec, keys: readonly string[], schemas: SeenSchemas): string {
+function programKeyOf(
+  { filters, isSparse, countBy, lines }: ScanSpec,
+  keys: readonly string[],
+  schemas: SeenSchemas,
+): string {
   const expected =
     isSparse &&
     filters.map(({ expectDigest, savedOptions, refusal }) => [expectDigest, savedOptions, refusal !== undefined]);
-  return domainDigest('winnow.filter-set', `${JSON.stringify([schemas.key, countBy, expected])}${keys.join()}`);
+  return domainDigest('winnow.filter-set', `${JSON.stringify([schemas.key, countBy, lines, expected])}${keys.join()}`);
 }
 
 /** Digests the members of the entries that are no part of a filter's key, but decide whether and how it is refused. */

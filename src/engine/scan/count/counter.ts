@@ -41,6 +41,8 @@ export interface CounterParts {
   readonly topic: string | undefined;
   readonly partition: number;
   readonly control: Pick<SliceControl, 'checkSoon'>;
+  /** Has the time of each match, if records have their times in a field. */
+  readonly lines?: { readonly timeUs: number } | undefined;
 }
 
 const CARRIAGE_RETURN = 0x0d;
@@ -96,7 +98,7 @@ export class Counter implements MatchCounter {
   private timed(row: CountedRow, frame: Frame): CountedRow {
     const { spec } = this.parts;
     const { inInterval } = this;
-    const timeUs = timeUsOf(frame);
+    const timeUs = this.timeUsOf(frame);
     const intervalMs = intervalOf(timeUs, spec.everyMs!);
     if (intervalMs !== this.intervalMs) inInterval.clear();
     this.intervalMs = intervalMs;
@@ -109,12 +111,16 @@ export class Counter implements MatchCounter {
     return timed;
   }
 
+  private timeUsOf({ timestampHigh, timestampLow }: Frame): number {
+    return this.parts.lines?.timeUs ?? timestampHigh * 2 ** 32 + timestampLow;
+  }
+
   private noteMatch(frame: Frame): Counted {
     const { range } = this;
     if (range.matched === 0) range.from = frame.offset;
     range.to = frame.offset + 1;
     range.matched += 1;
-    const timeUs = timeUsOf(frame);
+    const timeUs = this.timeUsOf(frame);
     if (timeUs < range.lowestUs) range.lowestUs = timeUs;
     if (timeUs > range.highestUs) range.highestUs = timeUs;
     return 'counted';
@@ -139,7 +145,7 @@ export class Counter implements MatchCounter {
     if (json === undefined) return 'declined';
     const rows = new RecordRows(found, { payload: json, names, key }, spec.padsTimes);
     if (known !== null) known.text = copyText(rowText(rows.selected(spec.fields)));
-    this.run.add(rows);
+    this.run.add(rows, this.parts.lines?.timeUs);
     return this.noteMatch(frame);
   }
 
@@ -160,8 +166,4 @@ export class Counter implements MatchCounter {
 
 function isOfPartition({ root, path, inner }: RowField): boolean {
   return root === 'record' && (path[0] === 'topic' || path[0] === 'partition') && inner === undefined;
-}
-
-function timeUsOf({ timestampHigh, timestampLow }: Frame): number {
-  return timestampHigh * 2 ** 32 + timestampLow;
 }

@@ -62,10 +62,10 @@ export class OpenRun {
     return this.combined.bytes + this.bytesOfEach >= RUN_BYTES_MAX;
   }
 
-  add(record: RecordRows): void {
+  add(record: RecordRows, timeUs: number = record.timeUs): void {
     const { spec, combined, each } = this;
     for (const row of record.counted(spec.fields, this.misses).rows)
-      combined.add(combined.rowOf(withInterval(spec, record.timeUs, row)));
+      combined.add(combined.rowOf(withInterval(spec, timeUs, row)));
     each.forEach((field, at) => {
       const { rows, isWhole } = record.counted([spec.each![at]!]);
       if (rows.some(([json]) => json !== undefined)) field.present += 1;

@@ -37,7 +37,7 @@ import { CODE_NOT_KEPT } from '../columns/block.js';
 import { Dictionary } from '../columns/dictionary.js';
 import { COLUMN_VALUE_BYTES_MAX } from '../columns/limits.js';
 import { ValueWriter } from '../columns/value-bytes.js';
-import type { RowSpec } from '../plan/spec.js';
+import type { RowField, RowSpec } from '../plan/spec.js';
 import { KNOWN_BYTES_MAX, KNOWN_ROWS_MAX } from './limits.js';
 import { rowText } from './row-text.js';
 
@@ -63,14 +63,15 @@ const SCALAR_MEANINGS: readonly Meaning['kind'][] = ['decimal', 'Decimal', 'Time
 /** The parser turns a lone surrogate into this, but the printed value keeps the escape, so such rows are declined. */
 const REPLACEMENT = '\uFFFD';
 
+/** True if one slot holds the field's value. An `Any` is printed with other members than a filter sees. */
+export function hasSlot({ root, path, inner }: RowField): boolean {
+  return root === 'payload' && inner === undefined && !path.includes('type_url') && !path.includes(TYPE_MEMBER);
+}
+
 /** Returns a filter that reads all the slots that the rows need, or undefined if slots can't give them. */
 export function createSlotReader(filter: LoweredFilter, { fields, each = [] }: RowSpec): LoweredFilter | undefined {
-  if (fields.length === 0 || each.length > 0 || fields.some(({ inner }) => inner !== undefined)) return undefined;
-  // An `Any` is printed with other members than a filter sees.
-  const haveSlots = fields.every(
-    ({ root, path }) => root === 'payload' && !path.includes('type_url') && !path.includes(TYPE_MEMBER),
-  );
-  if (!haveSlots || filter.codec === 'headers_only') return undefined;
+  if (fields.length === 0 || each.length > 0 || !fields.every(hasSlot) || filter.codec === 'headers_only')
+    return undefined;
   const children = fields
     .flatMap(({ path }) => [path, ...parentsOf(path), ...typeUrlsOf(path)])
     .map((path): Leaf => ({ node: 'presence', source: { from: 'payload', path }, wanted: true }));

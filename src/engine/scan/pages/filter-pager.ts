@@ -37,7 +37,7 @@ import type { Counter } from '../count/counter.js';
 import { addTo } from '../counters.js';
 import { type FactsOfFault, faultMembers } from '../fault-detail.js';
 import type { FilterHints } from '../hints/scan-hint.js';
-import { Output } from '../output.js';
+import { type MatchPrinter, Output } from '../output.js';
 import type { PageBuffers } from './page-buffers.js';
 import { writePage } from './page-encode.js';
 import { OpenPage, type PageBatches, replyBytesOf } from './page.js';
@@ -60,6 +60,8 @@ export interface SliceContext {
   readonly buffers: PageBuffers;
   /** Set if the scan has `countBy`, and so only one filter. */
   readonly counter: Counter | undefined;
+  /** Set if the scan has `lines`, and so only one filter. */
+  readonly printer: MatchPrinter | undefined;
   /** Set if the reply is sparse. */
   readonly sparse: SparseReply | undefined;
   readonly faultFacts: FactsOfFault;
@@ -123,7 +125,7 @@ export class FilterPager {
   ) {
     this.row = row;
     this.entry = entry;
-    this.output = new Output(entry, context.faultFacts, context.counter);
+    this.output = new Output(entry, context.faultFacts, context.counter, context.printer);
     this.context = context;
     this.table = table;
     this.change = { filter: table.filterOf(row) };
@@ -257,7 +259,8 @@ export class FilterPager {
     const page = this.page!;
     this.classify(reason === NO_REASON ? MATCHED : UNEVALUATED, stored, frameLocation);
     table.addReplyBytes(row, replyBytes + page.keep(output.bytes, frame, frameLocation.origin));
-    if (!output.isAsStored) page.catchUp();
+    if (!output.isInReadBuffer) page.catchUp();
+    if (spec.lines !== undefined && !output.isPrinted) (page.unprinted ??= []).push(page.recordCount - 1);
     context.kept(replyBytes + OVERHEAD_PER_RECORD);
     if (reason === NO_REASON) {
       counters.matched += 1;

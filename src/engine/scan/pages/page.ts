@@ -77,6 +77,8 @@ export class OpenPage {
   readonly runs: CountedRun[];
   /** The records that were dropped as `too_large`, if any. */
   tooLargeOffsets: number[] | undefined;
+  /** As `PlainPage.unprinted`. */
+  unprinted: number[] | undefined;
   /** Only for `offsets`, if the page began in this slice, in place of `recordIndex`. A sparse reply takes it as it is. */
   private readonly listedOffsets: number[] | undefined;
   /** Two cells per record: its offset, and where it starts in `bytes`. */
@@ -101,6 +103,7 @@ export class OpenPage {
     this.recordCount = state?.recordCount ?? 0;
     this.runs = state?.runs ?? [];
     this.tooLargeOffsets = state?.tooLargeOffsets;
+    this.unprinted = state?.unprinted;
     this.recordIndex = state?.places ?? NO_CELLS;
     if (form === 'offsets' && state === null) this.listedOffsets = [];
     this.batch = state?.batch;
@@ -161,7 +164,11 @@ export class OpenPage {
     const places = isIndexed ? recordIndex : new Float64Array(recordCount * RECORD_INDEX_CELLS);
     listedOffsets?.forEach((offset, at) => (places[at * RECORD_INDEX_CELLS] = offset));
     const unevaluated = faults === null ? null : { cells: faults, count: this.faultCount };
-    const rare = { ...(runs.length > 0 && { runs }), ...(tooLargeOffsets && { tooLargeOffsets }) };
+    const rare = {
+      ...(runs.length > 0 && { runs }),
+      ...(tooLargeOffsets && { tooLargeOffsets }),
+      ...(this.unprinted && { unprinted: this.unprinted }),
+    };
     return { filter, bytes, bytesUsed, recordCount, places, batch, unevaluated, ...rare };
   }
 
@@ -271,7 +278,7 @@ export class OpenPage {
     if (wanted <= buffer.length) return;
     // Start small: with many filters, most pages never grow.
     const used = wanted > PAGE_BYTES_FIRST ? buffers.take(wanted) : null;
-    this.buffer = used ?? new Uint8Array(Math.max(wanted, buffer.length * 2, PAGE_BYTES_FIRST));
+    this.buffer = used ?? new Uint8Array(2 ** Math.ceil(Math.log2(Math.max(wanted, PAGE_BYTES_FIRST))));
     copyToPage(buffer, 0, written, this.buffer, 0);
     buffers.give(buffer);
   }

@@ -19,6 +19,8 @@ export interface PlainPage extends PageFacts {
   readonly frames?: PageFrames;
   /** The matches that a scan with `countBy` has counted, if any. They are in `matched`, and not in `offsets`. */
   readonly runs?: readonly CountedRun[];
+  /** Set for a scan with `lines`: the indexes of the frames that are records. The other frames are printed lines. */
+  readonly unprinted?: readonly number[];
 }
 
 interface PageFrames {
@@ -41,20 +43,25 @@ export interface DeliveredRecord {
   readonly fault?: string | undefined;
 }
 
-/** Returns the records of a page in the order of their offsets. */
-export function recordsOf({ offsets, frames, unevaluated }: PlainPage): DeliveredRecord[] {
+/** Returns the records of a page in the order of their offsets. Printed lines are left out. */
+export function recordsOf({ offsets, frames, unevaluated, unprinted }: PlainPage): DeliveredRecord[] {
   if (frames === undefined) return [];
   const { format, hasPayloads: hasPayload, ends } = frames;
   const { buffer, byteOffset } = frames.bytes;
   const records: DeliveredRecord[] = [];
-  let start = 0;
   let faultsSeen = 0;
-  for (let at = 0; at < offsets.length; at += 1) {
+  for (let next = 0; next < (unprinted ?? offsets).length; next += 1) {
+    const at = unprinted?.[next] ?? next;
     const offset = offsets[at]!;
     const fault = unevaluated[faultsSeen]?.offset === offset ? unevaluated[faultsSeen++]!.reason : undefined;
-    const frame = Buffer.from(buffer, byteOffset + start, ends[at]! - start);
-    records.push({ offset, format, hasPayload, frame, fault });
-    start = ends[at]!;
+    const start = at === 0 ? 0 : ends[at - 1]!;
+    records.push({
+      offset,
+      format,
+      hasPayload,
+      frame: Buffer.from(buffer, byteOffset + start, ends[at]! - start),
+      fault,
+    });
   }
   return records;
 }

@@ -84,6 +84,7 @@ export function planScan(input: PlanInput): ScanPlan {
       ...(untilUs !== undefined && { until: planTime(untilUs, segments[0]?.format, UNTIL_FIELD) }),
       reply: query.reply ?? 'records',
       ...(query.countBy && { countBy: query.countBy }),
+      ...(query.lines && { lines: query.lines }),
       encoding: input.encoding,
       framed: input.framed,
       flushes: input.framed && input.wantsWholePages !== true,

@@ -8,7 +8,7 @@ import type { GivenOptions, ViewOptionName } from '../../../core/options/filter-
 import type { TopicName } from '../../source/files/listed-partition.js';
 import type { FilterEntryInput, SchemaInput, SegmentInput, StartInput } from '../../../api/scan-request.js';
 import type { ResolvedEntry } from './plan-resolved.js';
-import type { Budgets, ReplyForm, RowSpec } from './spec.js';
+import type { Budgets, ReplyForm, LineSpec, RowSpec } from './spec.js';
 
 /** Says where records are: in a `store`, on a `broker`, or in the `segments` of one partition. Give exactly one. */
 export interface LogName {
@@ -57,6 +57,11 @@ export interface ScanQuery {
    * `plain` encoding. Faults, and matches for which no row can be built, are still returned as `reply` says.
    */
   readonly countBy?: RowSpec | undefined;
+  /**
+   * Replaces matches with the lines that `winnow grep` prints. Only for one filter, `reply: records` and the `plain`
+   * encoding. A page lists as `unprinted` the records that it has in place of lines.
+   */
+  readonly lines?: LineSpec | undefined;
   /** A missing budget gets its default, and a budget above its cap is lowered to the cap. */
   readonly budgets?: { readonly [Name in keyof Budgets]?: number | undefined };
   /** True to sum up the filters that have nothing unusual to report. Needs `place.segments` and a streamed reply. */

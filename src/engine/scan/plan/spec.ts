@@ -3,7 +3,7 @@ import type { SuspectMember } from '../../../core/record/unencoded-text.js';
 import type { TableTerms } from '../../filter/ir.js';
 import type { Warning } from '../../../api/warnings.js';
 import type { SchemaSource } from '../../codec/schema-source.js';
-import type { NestedField } from '../../../core/record/path.js';
+import type { NestedField, Path } from '../../../core/record/path.js';
 import type { SegmentFormatName } from '../../segment/formats.js';
 import type { AbortedTransaction } from '../../segment/frame.js';
 import type { StoreGrants } from '../../source/files/links.js';
@@ -163,6 +163,32 @@ export interface RowSpec {
   readonly each?: readonly RowField[] | undefined;
 }
 
+/** Says what workers do with the matches of `winnow grep` in a file or pipe (`scan/lines/line-printer.ts`). */
+export interface LineSpec {
+  /** True for the records of an Avro container file. Otherwise they are lines, each of which ends in a line feed. */
+  readonly isAvro: boolean;
+  readonly times?: LineTimes | undefined;
+  /** Without it, matches are counted if the scan has `countBy`, and otherwise delivered. */
+  readonly print?: LinePrint | undefined;
+}
+
+/** The field with a line's time, and the half-open range of the times that are wanted. */
+export interface LineTimes {
+  readonly path: Path;
+  readonly sinceUs?: number | undefined;
+  readonly untilUs?: number | undefined;
+}
+
+export interface LinePrint {
+  /** `json` is the form of `--json`. `object` and `csv` have the fields of `rows`. */
+  readonly form: 'nothing' | 'payload' | 'json' | 'object' | 'csv';
+  readonly rows?: RowSpec | undefined;
+  /** The names of those fields, as JSON strings. */
+  readonly names: readonly string[];
+  /** True if CSV isn't guarded against spreadsheet formulas. */
+  readonly isVerbatim: boolean;
+}
+
 /** All that a worker needs to compile the filters of one pass. A fetch of the Kafka listener sends only this. */
 export interface FilterSetSpec {
   readonly filters: readonly FilterSpec[];
@@ -171,6 +197,7 @@ export interface FilterSetSpec {
   readonly series?: string;
   /** See `ScanQuery`. */
   readonly countBy?: RowSpec;
+  readonly lines?: LineSpec;
 }
 
 export interface SearchSpec {

@@ -74,7 +74,8 @@ function startValue(node: usize, start: usize, scalarEnd: usize): void {
   if (byte == 0x22) {
     putKind(slot, hasEscape && holdsBackslash(start, scalarEnd) ? SLOT_STRING_ESCAPED : SLOT_STRING);
     putRange(slot, start + 1 - READ_BUFFER_AT, scalarEnd - 1 - READ_BUFFER_AT);
-  } else if (byte <= NUMBER_START_MAX) putJsonNumber(slot, start);
+  } else if (byte <= NUMBER_START_MAX)
+    putRange(slot, start - READ_BUFFER_AT, putJsonNumber(slot, start) - READ_BUFFER_AT);
   else if (byte == 0x7b || byte == 0x5b) {
     putKind(slot, byte == 0x7b ? SLOT_OBJECT : SLOT_ARRAY);
     // A later action sets the end.
