@@ -32,7 +32,7 @@ const MAY_NEED_ESCAPE = Uint8Array.from({ length: 256 }, (_, byte) =>
 );
 
 /** Holds one line, in which a character may take three bytes. All scans of a thread share it. */
-let out: Buffer | undefined;
+let lineBuffer: Buffer | undefined;
 
 export class LinePrinter implements MatchPrinter {
   readonly frame: Frame = new Frame();
@@ -42,7 +42,7 @@ export class LinePrinter implements MatchPrinter {
   private readonly spec: LineSpec;
   private readonly filter: LoweredFilter;
   private readonly json: MatchJson | undefined;
-  private readonly out = (out ??= Buffer.allocUnsafeSlow(3 * LINE_BYTES_MAX));
+  private readonly out = (lineBuffer ??= Buffer.allocUnsafeSlow(3 * LINE_BYTES_MAX));
   private readonly words = new Int32Array(this.out.buffer);
   private hasMetInside = false;
   private hasMetOutside = false;
