@@ -17,7 +17,8 @@ import { readU32 } from './little-endian.js';
 import { isNullHeader } from './plain-frame.js';
 
 const FIELD_BYTES_MAX = 255;
-const LENGTH_BYTES = 4;
+/** Kind and length in front of every key and value. */
+export const FIELD_PREFIX_BYTES = 5;
 
 /**
  * One stored entry. If `keyKind` is 2, `key` is text and the value has been checked. Otherwise filters can't see the
@@ -106,15 +107,20 @@ function entryAt(bytes: Uint8Array, at: number, end: number, isOdd: boolean): { 
 
 /** The kind, length and content at `at`, or undefined if they do not fit before `end`. */
 function fieldAt(bytes: Uint8Array, at: number, end: number, isOdd: boolean): Field | undefined {
-  const contentStart = at + 1 + LENGTH_BYTES;
-  if (contentStart > end) return undefined;
-  const kind = bytes[at]!;
+  const fieldEnd = findFieldEnd(bytes, at, end, isOdd);
+  if (fieldEnd < 0) return undefined;
+  // A copy (`slice` of a Buffer would be a view): values outlive the buffer, which is reused for other records.
+  const content = new Uint8Array(bytes.subarray(at + FIELD_PREFIX_BYTES, fieldEnd));
+  return { kind: bytes[at]!, content, end: fieldEnd };
+}
+
+/** Returns where the key or value at `at` ends, or −1 if it doesn't fit before `end` or breaks the grammar. */
+export function findFieldEnd(bytes: Uint8Array, at: number, end: number, isOdd: boolean): number {
+  const contentStart = at + FIELD_PREFIX_BYTES;
+  if (contentStart > end) return -1;
   const length = readU32(bytes, at + 1);
   const isAllowed = isOdd || (length > 0 && length <= FIELD_BYTES_MAX);
-  if (kind === 0 || !isAllowed || length > end - contentStart) return undefined;
-  const contentEnd = contentStart + length;
-  // A copy (`slice` of a Buffer would be a view): values outlive the buffer, which is reused for other records.
-  return { kind, content: new Uint8Array(bytes.subarray(contentStart, contentEnd)), end: contentEnd };
+  return bytes[at] === 0 || !isAllowed || length > end - contentStart ? -1 : contentStart + length;
 }
 
 /** The value of a stored kind; undefined for a wrong width, a bool other than 0 and 1, or text that is not UTF-8. */
@@ -126,38 +132,45 @@ function decodeValue(kind: number, content: Uint8Array): HeaderValue | undefined
     return text === undefined ? undefined : { kind: 'string', value: text };
   }
   if (isNullHeader(kind, content.length)) return { kind: 'null', value: null };
+  // Integers of 128 bits stay bytes.
+  if (width === undefined || width === 16) return { kind: 'raw', value: content };
   // PERF: creating a DataView makes V8 move a short array off the heap, so only fixed-width kinds get a view.
-  return width === undefined ? { kind: 'raw', value: content } : decodeFixed(kind, content);
+  return decodeFixed(kind, new DataView(content.buffer), content.byteOffset, content.byteOffset + width);
 }
 
-/** Like `decodeValue`, for a kind that has a fixed width. */
-function decodeFixed(kind: number, content: Uint8Array): HeaderValue | undefined {
-  const view = new DataView(content.buffer, content.byteOffset, content.byteLength);
+/** Decodes the bool or number in `view[start, end)`. Returns undefined if it is malformed, or for any other kind. */
+export function decodeFixed(
+  kind: number,
+  view: DataView,
+  start: number,
+  end: number,
+): Extract<HeaderValue, { kind: 'bool' | 'int' | 'uint' | 'float' }> | undefined {
+  if (WIDTHS[kind] !== end - start) return undefined;
   switch (kind) {
     case 3:
-      return content[0]! > 1 ? undefined : { kind: 'bool', value: content[0] === 1 };
+      return view.getUint8(start) > 1 ? undefined : { kind: 'bool', value: view.getUint8(start) === 1 };
     case 4:
-      return { kind: 'int', value: BigInt(view.getInt8(0)) };
+      return { kind: 'int', value: BigInt(view.getInt8(start)) };
     case 5:
-      return { kind: 'int', value: BigInt(view.getInt16(0, true)) };
+      return { kind: 'int', value: BigInt(view.getInt16(start, true)) };
     case 6:
-      return { kind: 'int', value: BigInt(view.getInt32(0, true)) };
+      return { kind: 'int', value: BigInt(view.getInt32(start, true)) };
     case 7:
-      return { kind: 'int', value: view.getBigInt64(0, true) };
+      return { kind: 'int', value: view.getBigInt64(start, true) };
     case 9:
-      return { kind: 'uint', value: BigInt(view.getUint8(0)) };
+      return { kind: 'uint', value: BigInt(view.getUint8(start)) };
     case 10:
-      return { kind: 'uint', value: BigInt(view.getUint16(0, true)) };
+      return { kind: 'uint', value: BigInt(view.getUint16(start, true)) };
     case 11:
-      return { kind: 'uint', value: BigInt(view.getUint32(0, true)) };
+      return { kind: 'uint', value: BigInt(view.getUint32(start, true)) };
     case 12:
-      return { kind: 'uint', value: view.getBigUint64(0, true) };
+      return { kind: 'uint', value: view.getBigUint64(start, true) };
     case 14:
-      return { kind: 'float', value: view.getFloat32(0, true), is32Bit: true };
+      return { kind: 'float', value: view.getFloat32(start, true), is32Bit: true };
     case 15:
-      return { kind: 'float', value: view.getFloat64(0, true) };
+      return { kind: 'float', value: view.getFloat64(start, true) };
     default:
-      return { kind: 'raw', value: content };
+      return undefined;
   }
 }
 

@@ -1,6 +1,7 @@
 /**
  * The fields of a record, and the object that replies and `--json` write for them (docs/contract/scan-protocol.md §1 "A
  * page"). Each format's `reply.ts` extracts the fields from that format's frames (the bytes of one record each).
+ * `scan/pages/json-page.ts` writes the same members as bytes, and must change with them.
  */
 import { decodeHeaderBlock, type StoredHeader } from './header-block.js';
 import { base64Of, type ReplyHeader, replyHeaders } from './header-reply.js';

@@ -3,13 +3,11 @@
  * length, key, value length (−1 for null) and value. The record's own key is returned separately.
  */
 import { copyChunk } from '../copy-chunk.js';
+import { FIELD_PREFIX_BYTES } from '../header-block.js';
 import { HEADER_KIND_CODES } from '../header-encode.js';
 import { readU32 } from '../little-endian.js';
 import { isNullHeader } from '../plain-frame.js';
 import { varintBytes, writeVarint } from './varints.js';
-
-/** Kind and length in front of every key and value of a header block. */
-const FIELD_PREFIX_BYTES = 5;
 
 /** Reused for every record. */
 export class RecordHeaders {

@@ -11,6 +11,7 @@ import { CONTENT_TYPE_KEY, SCHEMA_ID_KEY } from '../../../core/record/header-val
 import { isUtf8 } from '../../../core/utf8.js';
 import { copyChunk } from '../copy-chunk.js';
 import { TEXT_KEY_KIND } from '../../../core/record/header-value.js';
+import { FIELD_PREFIX_BYTES } from '../header-block.js';
 import { readU32, writeU32 } from '../little-endian.js';
 import { RECORD_KEY_HEADER } from '../../../core/record/record-marks.js';
 import {
@@ -34,8 +35,6 @@ const U8_KIND = 9;
 const U16_KIND = 10;
 const U32_KIND = 11;
 
-/** Kind and length in front of every key and value of a header block. */
-const FIELD_PREFIX_BYTES = 5;
 const FIELD_BYTES_MAX = 255;
 
 const TWO_POW_32 = 0x1_0000_0000;

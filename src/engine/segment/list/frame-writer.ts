@@ -7,6 +7,7 @@ import { copyBytes } from '../../../core/copy-bytes.js';
 import { type HeaderValue, TEXT_KEY_KIND } from '../../../core/record/header-value.js';
 import { RECORD_KEY_HEADER } from '../../../core/record/record-marks.js';
 import { copyToPage } from '../copy-chunk.js';
+import { FIELD_PREFIX_BYTES } from '../header-block.js';
 import { HEADER_KIND_CODES } from '../header-encode.js';
 import {
   MARK_KEY_LAST,
@@ -56,8 +57,6 @@ export interface ListedRecord {
   readonly payload: Content | null;
 }
 
-/** Kind and length in front of every key and value of a header block. */
-const FIELD_PREFIX_BYTES = 5;
 const FIELD_BYTES_MAX = 255;
 
 /** A longer span is cheaper to copy natively. */
