@@ -5,7 +5,7 @@
  * collecting them and faulting in their pages takes longer than unpacking gzip does.
  */
 import { SCAN_THREADS_MAX } from '../search/reader/limits.js';
-import { CHUNK_BYTES, FILES_AHEAD, STEP_BYTES } from './limits.js';
+import { CHUNK_BYTES, FILES_AHEAD, STEP_BYTES, TINY_FILES_AHEAD } from './limits.js';
 
 /** A buffer has one user at a time. A buffer that isn't given back is left to the garbage collector. */
 class BufferPool {
@@ -27,7 +27,7 @@ class BufferPool {
 }
 
 /** Two for the input that is being processed, and two for each file that is read ahead. */
-const FREE_BUFFERS_MAX = 2 * (1 + FILES_AHEAD);
+const FREE_BUFFERS_MAX = 2 * (1 + TINY_FILES_AHEAD);
 
 export const STEP_BUFFERS = new BufferPool(STEP_BYTES);
 export const CHUNK_BUFFERS = new BufferPool(CHUNK_BYTES);

@@ -17,6 +17,12 @@ export const SMALL_FILE_BYTES = 2048 * KIB;
 /** How many small files are read ahead. If there are more workers than that, each worker gets one. */
 export const FILES_AHEAD = 4;
 
+/** Up to this size, starting a scan costs more than the filtering, so such files share one scan. */
+export const TINY_FILE_BYTES = 64 * KIB;
+
+/** Replaces FILES_AHEAD for tiny files, and so limits how many share a scan. */
+export const TINY_FILES_AHEAD = 16;
+
 /** How often a followed input is looked at. Polling also works on network and container mounts, which send no events. */
 export const FOLLOW_POLL_MS = 200;
 

@@ -57,6 +57,21 @@ export class LineChunk implements Records {
     this.starts = starts;
   }
 
+  /** Copies chunks of text into one, whose offsets begin at 0. Each record keeps its line number. */
+  static join(chunks: readonly LineChunk[]): LineChunk {
+    const pieces: Buffer[] = [];
+    const starts: number[] = [];
+    let length = 0;
+    for (const chunk of chunks) {
+      for (const start of chunk.starts) starts.push(length + start);
+      // The last line may lack its line feed. A blank line is no record.
+      pieces.push(chunk.bytes, NEWLINE);
+      length += chunk.bytes.length + 1;
+    }
+    const lines = chunks.flatMap((chunk) => chunk.lines);
+    return new LineChunk(Buffer.concat(pieces), 0, lines, starts);
+  }
+
   get place(): InputSource {
     return locateSegments([{ format: 'ndjson', bytes: this.bytes, base_offset: this.firstOffset }]);
   }

@@ -12,7 +12,7 @@ import { raiseKeyMemoryForCommand } from '../../../search/latest/memory.js';
 import { byteRateOf } from '../../admin/byte-rate.js';
 import { countOf, EXIT_TROUBLE, STANDARD_OUTPUT } from '../../command-output.js';
 import { localAdviser } from '../../faults.js';
-import { FILES_AHEAD } from '../../input/limits.js';
+import { FILES_AHEAD, TINY_FILE_BYTES, TINY_FILES_AHEAD } from '../../input/limits.js';
 import { InputList } from '../../input/list.js';
 import { brokerIn, topicOf } from '../../input/topic.js';
 import { type LocalDeps, withLocalEngine } from '../../local-engine.js';
@@ -20,6 +20,7 @@ import { schemaDepsOf } from '../../schemas-option.js';
 import { printFilterWarnings } from '../../warnings.js';
 import { refuseSplitTopics, withTopics } from './addresses.js';
 import type { GrepArguments } from './arguments.js';
+import { BatchingSearch } from './batching.js';
 import { columnsOf } from './columns.js';
 import { InputGrep } from './input.js';
 import { timePathOf } from './line-times.js';
@@ -27,7 +28,6 @@ import { notesOf } from './notes.js';
 import { GrepPrinter } from './print.js';
 import { isQuick, isRewritten, parseGrepQuery, refuseExpression } from './question.js';
 import type { GrepInput } from './run-share.js';
-import { GrepSearch } from './search.js';
 import type { GrepRun } from './shared.js';
 import { expressionBesideList, missingExpression, swappedAdvice } from './slips.js';
 import { GrepStatus } from './status.js';
@@ -77,8 +77,8 @@ export async function runGrep(
   let status: GrepStatus | undefined;
   // With a pipe, `winnow grep src/a.ts` is more likely a search for that name.
   const hasNoInput = files.length === 0 && (process.stdin.isTTY || schemeOf(argument) !== undefined);
-  // Decompression keeps this thread busy, which would start a worker even for small files. So go by measured progress.
-  const isPaced = workers === 1 && options.follow !== true && given.every(isCompressedFile);
+  // A busy main thread would start a worker even for little work. So for such inputs, go by measured progress.
+  const isPaced = workers === 1 && options.follow !== true && given.every(keepsMainThreadBusy);
   const shareRead = (): number | undefined => (hasTopic ? status?.reached?.share : status?.shareRead);
   const outlook = hasTopic || isPaced ? { patienceMs: PATIENCE_MS.measured, shareRead } : undefined;
   return withLocalEngine({ stores, brokers, ...deps, workers, outlook, hashes }, async (engine) => {
@@ -104,7 +104,7 @@ export async function runGrep(
       workers,
       remote,
       tally: (options.countBy ?? options.every) === undefined ? undefined : new Tally(options.every !== undefined),
-      search: new GrepSearch(engine, question),
+      search: new BatchingSearch(engine, question),
       printer: new GrepPrinter(options, payloads, status, list.namesInputs || files.length > 1, columns?.names ?? []),
       sample: new WhySample(),
       rewrittenSample: isRewritten(question) ? new WhySample() : undefined,
@@ -128,7 +128,7 @@ export async function runGrep(
     const greps = inputs.map((input) => new InputGrep(run, input));
     status.unprinted = { tally: run.tally, waiting: () => greps.reduce((sum, one) => sum + one.waiting, 0) };
     if (options.follow === true) await Promise.all(greps.map((one) => one.read()));
-    else await readInTurns(greps, Math.max(FILES_AHEAD, workers));
+    else await readInTurns(greps, (index) => Math.max(isTinyFile(inputs[index]!) ? TINY_FILES_AHEAD : FILES_AHEAD, workers));
     status.unprinted = undefined;
     if (run.tally !== undefined) await run.printer.tally(run.tally);
     await run.printer.flush();
@@ -151,14 +151,24 @@ function isCompressedFile({ kind, name }: { readonly kind: string; readonly name
   return kind === 'file' && /\.(gz|zst)$/.test(name);
 }
 
-/** Begins each input while up to `ahead` of those before it haven't ended. */
-async function readInTurns(greps: readonly InputGrep[], ahead: number): Promise<void> {
+function isTinyFile(input: GrepInput): boolean {
+  return input.kind === 'file' && unpackedBytesOf(input) <= TINY_FILE_BYTES;
+}
+
+/** A guess. The main thread decompresses files, cuts JSON arrays into records, and opens each file. */
+function keepsMainThreadBusy(input: GrepInput): boolean {
+  return isCompressedFile(input) || isTinyFile(input) || (input.kind === 'file' && input.name.endsWith('.json'));
+}
+
+/** Begins each input once at most `aheadOf(index)` of those before it haven't ended. */
+async function readInTurns(greps: readonly InputGrep[], aheadOf: (index: number) => number): Promise<void> {
   const reads: Promise<void>[] = [];
-  for (const one of greps) {
+  for (const [index, one] of greps.entries()) {
+    while (reads.length > aheadOf(index)) await reads.shift();
     const read = one.read(reads.at(-1));
     // Avoid an unhandled rejection. An error propagates to the later reads, so one of the awaits below throws it.
     read.catch(() => undefined);
-    if (reads.push(read) > ahead) await reads.shift();
+    reads.push(read);
   }
   await reads.at(-1);
 }

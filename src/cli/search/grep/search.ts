@@ -69,7 +69,7 @@ const EVERY_RECORD = filterOf(undefined, { where: 'true', faultPolicy: 'pass' })
 
 export class GrepSearch {
   readonly engine: LocalEngine;
-  private readonly question: GrepQuery;
+  protected readonly question: GrepQuery;
 
   constructor(engine: LocalEngine, question: GrepQuery) {
     this.engine = engine;
