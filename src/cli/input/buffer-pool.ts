@@ -4,6 +4,7 @@
  * PERF: V8 starts a full garbage collection after every few new buffers of 4 MiB. With new buffers for each chunk,
  * collecting them and faulting in their pages takes longer than unpacking gzip does.
  */
+import { copyBytes } from '../../core/copy-bytes.js';
 import { SCAN_THREADS_MAX } from '../search/reader/limits.js';
 import { CHUNK_BYTES, FILES_AHEAD, STEP_BYTES, TINY_FILES_AHEAD } from './limits.js';
 
@@ -77,4 +78,12 @@ export class SharedBuffer {
       if (this.holders === 0) freeShared.push(this.memory);
     };
   }
+}
+
+/** Copies the bytes of a chunk, into shared memory if some is free. Returns the copy, and the chunk's `release`. */
+export function copyForChunk(bytes: Buffer): [copy: Buffer, release: () => void] {
+  const shared = SharedBuffer.take(bytes.length);
+  if (shared === undefined) return [Buffer.from(bytes), () => {}];
+  copyBytes(bytes, shared.bytes, 0);
+  return [shared.bytes, shared.hold()];
 }

@@ -9,10 +9,9 @@
  *
  * PERF: the kernel copies each record that is a valid object or array and has arrived whole (`json-cutter.ts`).
  */
-import { copyBytes } from '../../core/copy-bytes.js';
 import { refuse } from '../../core/error-codes.js';
 import { FRAME_BYTES_MAX } from '../../core/limits/limits.js';
-import { SharedBuffer } from './buffer-pool.js';
+import { copyForChunk } from './buffer-pool.js';
 import type { ByteChunks } from './bytes.js';
 import type { EachWalk } from './each-walk.js';
 import { CUT_DEPTH_MAX, JsonCutter } from './json-cutter.js';
@@ -110,10 +109,9 @@ export class ValueSplitter {
   *take(firstOffset: number): Generator<LineChunk> {
     const { out, start, lines, starts } = this;
     if (lines.length > 0) {
-      const shared = SharedBuffer.take(start);
-      const chunk = new LineChunk(shared?.bytes ?? Buffer.allocUnsafe(start), firstOffset, lines, starts);
-      copyBytes(out.subarray(0, start), chunk.bytes, 0);
-      if (shared !== undefined) chunk.release = shared.hold();
+      const [bytes, release] = copyForChunk(out.subarray(0, start));
+      const chunk = new LineChunk(bytes, firstOffset, lines, starts);
+      chunk.release = release;
       out.copyWithin(0, start, this.length);
       [this.length, this.start, this.lines, this.starts] = [this.length - start, 0, [], []];
       yield chunk;

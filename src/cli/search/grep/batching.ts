@@ -28,7 +28,11 @@ export class BatchingSearch extends GrepSearch {
   private open: Batch | undefined;
   private rescans = 0;
 
-  override async lines(chunk: LineChunk, question: GrepQuery = this.question, work: LineWork = {}): Promise<GrepResult> {
+  override async lines(
+    chunk: LineChunk,
+    question: GrepQuery = this.question,
+    work: LineWork = {},
+  ): Promise<GrepResult> {
     if (!this.mayJoin(chunk, question)) return super.lines(chunk, question, work);
     const batch = (this.open ??= this.openBatch());
     const index = batch.chunks.push(chunk) - 1;

@@ -128,7 +128,10 @@ export async function runGrep(
     const greps = inputs.map((input) => new InputGrep(run, input));
     status.unprinted = { tally: run.tally, waiting: () => greps.reduce((sum, one) => sum + one.waiting, 0) };
     if (options.follow === true) await Promise.all(greps.map((one) => one.read()));
-    else await readInTurns(greps, (index) => Math.max(isTinyFile(inputs[index]!) ? TINY_FILES_AHEAD : FILES_AHEAD, workers));
+    else
+      await readInTurns(greps, (index) =>
+        Math.max(isTinyFile(inputs[index]!) ? TINY_FILES_AHEAD : FILES_AHEAD, workers),
+      );
     status.unprinted = undefined;
     if (run.tally !== undefined) await run.printer.tally(run.tally);
     await run.printer.flush();
