@@ -10,7 +10,7 @@ import type { LinePrint, RowSpec } from '../../../engine/scan/plan/spec.js';
 import { COLOURED_CHARACTERS_MAX } from '../../input/limits.js';
 import type { GrepArguments } from './arguments.js';
 import type { Row } from './columns.js';
-import type { PrintedLines } from './printed-lines.js';
+import { freeBytes, type PrintedLines } from './printed-lines.js';
 import type { Payloads } from '../payloads.js';
 import type { GrepMatch } from './search.js';
 import type { GrepStatus } from './status.js';
@@ -106,12 +106,15 @@ export class GrepPrinter {
     const { json, withFilename, lineNumber } = this.options;
     const before = json ? shown(`{"file":${JSON.stringify(file)},"line":`) : withFilename ? `${name}:` : '';
     const after = json ? NO_BYTES : lineNumber ? COLON : undefined;
-    const bytes = before === '' && after === undefined ? lines.bytes : lines.withPrefix(Buffer.from(before), after);
+    const hasPrefix = before !== '' || after !== undefined;
+    const bytes = hasPrefix ? lines.withPrefix(Buffer.from(before), after) : lines.bytes;
     // PERF: a large block is written by itself, because joining it with other output would copy it.
-    if (bytes.length >= OWN_WRITE_BYTES_MIN) void this.flush();
+    const isLarge = bytes.length >= OWN_WRITE_BYTES_MIN;
+    if (isLarge) void this.flush();
     this.pending.push(bytes);
     this.decodedLength += bytes.length;
-    if (bytes.length >= OWN_WRITE_BYTES_MIN || this.isFull) return this.flush();
+    if (isLarge && hasPrefix) return this.flush().then(() => freeBytes(bytes));
+    if (isLarge || this.isFull) return this.flush();
   }
 
   /** Prints the record or, with `--select`, its `row`. PERF: it returns a promise only if it has to wait. */

@@ -19,6 +19,11 @@ export class PrintedLines {
     this.lineOf = lineOf;
   }
 
+  /** All lines and records of the page. */
+  get pageBytes(): Uint8Array {
+    return this.page.frames!.bytes;
+  }
+
   /** The lines, each with its line end. */
   get bytes(): Buffer {
     const { bytes, ends } = this.page.frames!;
@@ -32,7 +37,7 @@ export class PrintedLines {
   withPrefix(before: Buffer, after: Buffer | undefined): Buffer {
     const { first, count, bytes, page } = this;
     const { ends } = page.frames!;
-    const out = Buffer.allocUnsafe(bytes.length + count * (before.length + DIGITS_MAX + (after?.length ?? 0)));
+    const out = Buffer.allocUnsafeSlow(bytes.length + count * (before.length + DIGITS_MAX + (after?.length ?? 0)));
     const base = ends[first - 1] ?? 0;
     let length = 0;
     for (let at = first, start = 0; at < first + count; start = ends[at++]! - base) {
@@ -47,6 +52,14 @@ export class PrintedLines {
     }
     return out.subarray(0, length);
   }
+}
+
+/**
+ * Frees the memory of bytes that are written, and so empties all views of it. PERF: left to V8, such buffers start a
+ * full garbage collection every few megabytes.
+ */
+export function freeBytes({ buffer }: Uint8Array): void {
+  (buffer as ArrayBuffer).transfer(0);
 }
 
 /** Yields a page's printed lines and its other records in order. */

@@ -14,7 +14,7 @@ import { troubleText } from '../../input/trouble.js';
 import { isTooLarge } from '../payloads.js';
 import type { InputReports } from './input-reports.js';
 import { noTimeText, timeUsAt, zoneNote } from './line-times.js';
-import { PrintedLines } from './printed-lines.js';
+import { freeBytes, PrintedLines } from './printed-lines.js';
 import { faultOf, noteMissingSchema } from './record-faults.js';
 import type { InputReport } from './report.js';
 import type { GrepMatch, GrepResult } from './search.js';
@@ -84,9 +84,11 @@ export class Selection {
     const { run } = this;
     const { options, question, payloads, columns, tally, printer, outcome } = run;
     const prints = options.count !== true && options.filesWithMatches !== true && options.quiet !== true;
+    const pages = new Set<Uint8Array>();
     for (const found of records) {
       if (this.isStopped) break;
       if (found instanceof PrintedLines) {
+        pages.add(found.pageBytes);
         found.count = Math.min(found.count, this.limit - this.selected);
         const printing = prints ? printer.lines(this.reports.whole.origin, found) : undefined;
         this.addSelected(this.reports.whole, found.count);
@@ -126,6 +128,7 @@ export class Selection {
       await this.reports.whole.trouble(payloads.trouble);
     }
     await printer.flush();
+    pages.forEach(freeBytes);
   }
 
   /** Takes the result of some lines. If they ended early, it throws the reason after it has taken the rest. */

@@ -26,6 +26,7 @@ import {
   SPAN_BUDGETS,
   SPAN_BYTES_MIN,
   SPAN_MS,
+  SPAN_PRINTED_BYTES,
   STRIDE_LINES,
 } from '../reader/limits.js';
 
@@ -85,6 +86,9 @@ export async function grepSpans(
       ({ pages, isWhole } = await holdPages(engine, readingOf(run, file, turn.span, onlyCounts)));
     }
     if (!isWhole) break;
+    const printedBytes = pages.reduce((sum, { frames }) => sum + (frames?.bytes.length ?? 0), 1);
+    const fittingBytes = Math.ceil(((turn.span.end - turn.span.start) * SPAN_PRINTED_BYTES) / printedBytes);
+    wantedBytes = Math.min(wantedBytes, Math.max(fittingBytes, SPAN_BYTES_MIN));
     run.status?.noteFilePosition(turn.span.end);
     for (const page of pages) if (!stop.aborted) await take(findingsOf(page, place.line - 1));
     const { frontier: lines = 0, torn_bytes: unfinishedBytes = 0 } = pages.at(-1)!;

@@ -44,6 +44,8 @@ export class LinePrinter implements MatchPrinter {
   private readonly json: MatchJson | undefined;
   private readonly out = (lineBuffer ??= Buffer.allocUnsafeSlow(3 * LINE_BYTES_MAX));
   private readonly words = new Int32Array(this.out.buffer);
+  /** What stands before each value of an object of `--select`. */
+  private readonly heads: readonly Buffer[];
   private hasMetInside = false;
   private hasMetOutside = false;
   /** The indexes of the printed fields that no match has had yet. */
@@ -54,6 +56,7 @@ export class LinePrinter implements MatchPrinter {
     this.filter = filter;
     this.json = json;
     this.bytes = this.out;
+    this.heads = (spec.print?.names ?? []).map((name, at) => Buffer.from(`${at === 0 ? '{' : ','}${name}:`));
     this.unseen = [...(spec.print?.rows?.fields.keys() ?? [])];
   }
 
@@ -117,9 +120,26 @@ export class LinePrinter implements MatchPrinter {
     if (form === 'nothing') return this.pointAt(this.out, 0, 0);
     if (form === 'payload') return this.endLine(json.bytes.copy(this.out, 0, json.start, json.end));
     if (form === 'json') return this.printMembers(json, frame);
+    if (form === 'object' && json.hasFieldSlots && !this.unseen.some(this.hasValue)) return this.copyRow(json, frame);
     const row = json.findRow() ?? this.cutRow(rows!, bytes, frame);
     if (row === undefined || (this.unseen.length > 0 && this.showsNewField(row))) return false;
     return this.printText(form === 'csv' ? `${csvLine(row, isVerbatim)}\r\n` : `${objectLine(names, row)}\n`, frame);
+  }
+
+  private readonly hasValue = (field: number): boolean => this.json!.hasValue(field);
+
+  /** Prints what `objectLine` would, without making strings. */
+  private copyRow(json: MatchJson, frame: Frame): boolean {
+    const { out, heads } = this;
+    const lengthMax = printedBytesMax(frame);
+    let length = 0;
+    for (let field = 0; field < heads.length; field++) {
+      const head = heads[field]!;
+      // SAFETY: no value is longer than the record, so `out` has room for one more.
+      if (length + head.length > lengthMax) return false;
+      length = json.copyValue(field, out, copyChunk(head, 0, head.length, out, length));
+    }
+    return length <= lengthMax && this.endLine(length, CLOSING_BRACE);
   }
 
   /** Prints the end of an object of `--json`. The command puts the file and the line number in front. */

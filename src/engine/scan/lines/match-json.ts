@@ -26,6 +26,7 @@ import { uniformTypeOf } from '../../codec/avro/uniform-types.js';
 import type { Payload } from '../../filter/compiled/payloads.js';
 import { type ProgramValueSources, ValueReader } from '../../filter/compiled/value-reader.js';
 import type { Leaf, LoweredFilter } from '../../filter/ir.js';
+import { copyChunk } from '../../segment/copy-chunk.js';
 import type { Frame } from '../../segment/frame.js';
 import type { Row } from '../count/row-text.js';
 import { hasSlot } from '../count/slot-rows.js';
@@ -145,7 +146,27 @@ export class MatchJson {
 
   /** Returns the printed fields' values, or undefined if they must be cut out of `text`. */
   findRow(): Row | undefined {
-    return this.hasSlots && this.fields.length > 0 ? this.fields.map((field) => this.valueIn(field)) : undefined;
+    return this.hasFieldSlots ? this.fields.map((field) => this.valueIn(field)) : undefined;
+  }
+
+  /** True if `copyValue` can be used for the printed fields. */
+  get hasFieldSlots(): boolean {
+    return this.hasSlots && this.fields.length > 0;
+  }
+
+  /** Copies a printed field's value, or null if it is missing, to `out` at `to`. Returns the position after it. */
+  copyValue(field: number, out: Buffer, to: number): number {
+    const reader = this.fields[field]!;
+    const { slots, index } = reader;
+    const kind = slots.kinds[index]!;
+    if (kind <= SLOT_TRUE || kind >= SLOT_ARRAY) return to + out.write(this.valueIn(reader) ?? 'null', to);
+    const quote = kind >= SLOT_STRING ? 1 : 0;
+    const start = slots.starts[index]! - quote;
+    return copyChunk(this.bytes, start, slots.ends[index]! + quote - start, out, to);
+  }
+
+  hasValue(field: number): boolean {
+    return this.fields[field]!.kind !== SLOT_MISSING;
   }
 
   private pointAt(bytes: Buffer, start: number, end: number): boolean {
