@@ -11,7 +11,7 @@
  *
  * Invariant: nothing is allocated for a record that isn't delivered.
  */
-import { PAGE_BYTES_FIRST } from '../../../core/limits/limits.js';
+import { PAGE_BYTES_FIRST, REUSED_PAGE_BYTES_MAX } from '../../../core/limits/limits.js';
 import { OFFSET_REPLY_BYTES } from '../../../core/limits/page-limits.js';
 import { type Reason, REASON_NAMES } from '../../../core/record/verdict.js';
 import type { BatchOrigin } from '../../segment/batch.js';
@@ -278,7 +278,9 @@ export class OpenPage {
     if (wanted <= buffer.length) return;
     // Start small: with many filters, most pages never grow.
     const used = wanted > PAGE_BYTES_FIRST ? buffers.take(wanted) : null;
-    this.buffer = used ?? new Uint8Array(2 ** Math.ceil(Math.log2(Math.max(wanted, PAGE_BYTES_FIRST))));
+    // Don't double beyond the size that is kept for reuse, unless the records need more.
+    const doubled = Math.min(buffer.length * 2, wanted <= REUSED_PAGE_BYTES_MAX ? REUSED_PAGE_BYTES_MAX : Infinity);
+    this.buffer = used ?? new Uint8Array(Math.max(wanted, doubled, PAGE_BYTES_FIRST));
     copyToPage(buffer, 0, written, this.buffer, 0);
     buffers.give(buffer);
   }
