@@ -35,6 +35,7 @@ import { SliceControl } from './control.js';
 import { Counter } from './count/counter.js';
 import { OPEN_RUNS_MAX } from './count/limits.js';
 import { decoderOfScan } from './count/scan-decoder.js';
+import { slotRowsOf } from './count/slot-fields.js';
 import { noCounters } from './counters.js';
 import { faultFacts } from './fault-detail.js';
 import { createFirstState, type GivenState, type SliceStart } from './first-state.js';
@@ -400,12 +401,12 @@ export class SliceRunner {
     control: SliceControl,
     lines: LinePrinter | undefined,
   ): Counter | undefined {
-    const { spec, slotRows } = scan;
+    const { spec, rowSlots } = scan;
     if (spec.countBy === undefined) return undefined;
     const { compiler } = this;
     return new Counter({
       spec: spec.countBy,
-      slots: slotRows,
+      slots: rowSlots && slotRowsOf(rowSlots),
       makeDecoder: () => decoderOfScan(compiler, scan),
       schemaCache: compiler.schemaCache,
       format,

@@ -67,7 +67,10 @@ export function recordMembers<Bytes, LargeInteger>(
 }
 
 /** Decodes a record's headers. A malformed block has none. */
-export function headersOf({ headerBlock, hasOddHeaders }: RecordParts): StoredHeader[] {
+export function headersOf({
+  headerBlock,
+  hasOddHeaders,
+}: Pick<RecordParts, 'headerBlock' | 'hasOddHeaders'>): StoredHeader[] {
   return (headerBlock && decodeHeaderBlock(headerBlock, 0, headerBlock.length, hasOddHeaders)) ?? [];
 }
 

@@ -43,7 +43,7 @@ import { TableProgram } from '../../filter/compiled/table-program.js';
 import type { RegexEngine } from '../../filter/text/regex.js';
 import { decodeFromThread } from '../../../api/msgpack.js';
 import type { ResolvedPolicy, PagePolicy } from '../../../api/policy.js';
-import { createSlotReader, SlotRows } from '../count/slot-rows.js';
+import { createSlotReader, type RowSlots } from '../count/slot-rows.js';
 import { createLineReader, MatchJson } from '../lines/match-json.js';
 import { noCounters } from '../counters.js';
 import type { FilterEntrySpec, FilterSetSpec, FilterSpec, FilterTextSpec, ScanSpec } from '../plan/spec.js';
@@ -86,8 +86,8 @@ export interface CompiledFilterSet {
   /** Times the decoding inside `program`. */
   readonly stages: StageClock;
   readonly columns: FilterColumns;
-  /** Set if the spec has `countBy`, and the values to count can be taken from the fields that the program reads. */
-  readonly slotRows: SlotRows | undefined;
+  /** Set if the spec has `countBy`. */
+  readonly rowSlots: RowSlots | undefined;
   /** Set if the spec has `lines`, and printing them needs the JSON of each match. */
   readonly matchJson: MatchJson | undefined;
 }
@@ -420,7 +420,8 @@ export class ScanCompiler {
     const lowered = filters.map(asJudged);
     const reader = countBy && createSlotReader(lowered[0]!, countBy);
     const lineReader = lines && createLineReader(lowered[0]!, lines);
-    const readers = [reader, lineReader].filter((one) => one !== undefined);
+    const jsonReader = reader && createLineReader(lowered[0]!, { isAvro: false });
+    const readers = [reader, jsonReader, lineReader].filter((one) => one !== undefined);
     const timed: typeof inputs = {
       ...inputs,
       makeWalker: (...wanted) => stages.timed(inputs.makeWalker(...wanted)),
@@ -444,9 +445,9 @@ export class ScanCompiler {
         `${schemas.find(id)?.hash ?? ''}${schemas.find(id)?.isEncrypted === true ? ' encrypted' : ''}`,
     });
     this.sweep();
-    const slotRows = reader && new SlotRows(program.places, reader, countBy);
+    const rowSlots = countBy && { spec: countBy, program: program.places, reader, jsonReader, kernel };
     const matchJson = lineReader && new MatchJson(program.places, lineReader, lines, kernel);
-    return { filters, program, stages, columns, slotRows, matchJson };
+    return { filters, program, stages, columns, rowSlots, matchJson };
   }
 
   private sweep(): void {

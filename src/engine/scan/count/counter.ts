@@ -9,7 +9,7 @@
  */
 import { ORDINARY_PAYLOAD_BYTES } from '../../../core/limits/limits.js';
 import type { FrameFormat } from '../../segment/formats.js';
-import type { Frame } from '../../segment/frame.js';
+import { Frame } from '../../segment/frame.js';
 import type { SchemaCache } from '../compile/schema-cache.js';
 import type { SliceControl } from '../control.js';
 import { type RecordDecoder, splitDeliveredRecord } from '../describe/record-decoder.js';
@@ -17,9 +17,10 @@ import type { Counted, MatchCounter } from '../output.js';
 import type { RowField, RowSpec } from '../plan/spec.js';
 import type { CountedRun } from '../pages/plain-page.js';
 import { OpenRun } from './open-run.js';
-import { copyText, rowOfText, rowText } from './row-text.js';
+import { type Row, rowOfText, rowText } from './row-text.js';
 import {
-  allFields,
+  type DecodedParts,
+  groupingsOf,
   intervalOf,
   needsKey,
   needsPayload,
@@ -28,7 +29,7 @@ import {
   UNREAD,
   withInterval,
 } from './row.js';
-import type { CountedRow, SlotRows } from './slot-rows.js';
+import type { CountedRow, FoundRow, Match, SlotRows } from './slot-rows.js';
 
 export interface CounterParts {
   readonly spec: RowSpec;
@@ -46,12 +47,16 @@ export interface CounterParts {
 }
 
 const CARRIAGE_RETURN = 0x0d;
+const NOTHING_DECODED: DecodedParts = { payload: undefined, names: {}, key: undefined };
 
 export class Counter implements MatchCounter {
   private readonly parts: CounterParts;
   private decoder: RecordDecoder | undefined;
-  private readonly fields: readonly RowField[];
-  /** The row of every record, if the fields are the same in the whole partition. */
+  private readonly groupings: readonly (readonly RowField[])[];
+  private readonly match: Match;
+  /** The current match's row in each grouping. */
+  private readonly found: FoundRow[];
+  /** The row of `spec.fields` for every record, if those fields are the same in the whole partition. */
   private readonly onlyRow: CountedRow | null;
   private run: OpenRun;
   /** The last match's time interval, and a cache from each row to the same row with that interval in front. */
@@ -61,9 +66,13 @@ export class Counter implements MatchCounter {
 
   constructor(parts: CounterParts) {
     this.parts = parts;
-    this.fields = allFields(parts.spec);
-    const { fields, each = [] } = parts.spec;
-    this.onlyRow = each.length === 0 && fields.every(isOfPartition) ? { text: undefined, count: 0 } : null;
+    const { spec, format, topic } = parts;
+    this.groupings = groupingsOf(spec);
+    this.found = this.groupings.map(() => null);
+    const partition = format === 'ndjson' && topic === undefined ? undefined : parts.partition;
+    this.match = { bytes: new Uint8Array(0), frame: new Frame(), topic, partition };
+    const place = new RecordRows({ payload: null, line: 0, topic, partition }, NOTHING_DECODED, false);
+    this.onlyRow = spec.fields.every(isOfPartition) ? { text: rowText(place.selected(spec.fields)), count: 0 } : null;
     this.run = new OpenRun(parts.spec);
   }
 
@@ -74,9 +83,24 @@ export class Counter implements MatchCounter {
   take(bytes: Uint8Array, frame: Frame, isAsStored: boolean): Counted {
     // The record may be too large to decode. Deliver it instead; the page reports that case.
     if (frame.frameEnd - frame.frameStart > ORDINARY_PAYLOAD_BYTES) return 'declined';
-    const { slots } = this.parts;
-    const row = isAsStored && slots !== undefined ? slots.current() : this.onlyRow;
-    return row?.text === undefined ? this.takeDecoded(bytes, frame, row) : this.add(row, frame);
+    const { found, match } = this;
+    const slots = isAsStored ? this.parts.slots : undefined;
+    match.bytes = bytes;
+    match.frame = frame;
+    found[0] = this.onlyRow ?? slots?.find(0, match) ?? null;
+    let isFound = found[0] !== null;
+    for (let at = 1; at < found.length; at++)
+      if ((found[at] = slots?.find(at, match) ?? null) === null) isFound = false;
+    // Nothing is counted before this, because the match may still be declined.
+    const decoded = isFound ? undefined : this.decode(bytes, frame);
+    if (typeof decoded === 'string') return decoded;
+    for (let at = 0; at < found.length; at++) {
+      const row = found[at]!;
+      if (row === null) this.run.addDecoded(at, decoded!, this.parts.lines?.timeUs ?? decoded!.timeUs);
+      else if (at === 0) this.addCombined(row, frame);
+      else this.run.addValue(at - 1, row);
+    }
+    return this.noteMatch(frame);
   }
 
   /** Returns the open run, or undefined if it has no match. Every slice must call it last, even one that fails. */
@@ -90,9 +114,11 @@ export class Counter implements MatchCounter {
     return run;
   }
 
-  private add(row: CountedRow, frame: Frame): Counted {
-    this.run.combined.add(this.parts.spec.everyMs === undefined ? row : this.timed(row, frame));
-    return this.noteMatch(frame);
+  private addCombined(row: CountedRow | Row, frame: Frame): void {
+    const { spec } = this.parts;
+    const { combined } = this.run;
+    if ('text' in row) combined.add(spec.everyMs === undefined ? row : this.timed(row, frame));
+    else combined.add(combined.rowOf(withInterval(spec, this.timeUsOf(frame), row)));
   }
 
   private timed(row: CountedRow, frame: Frame): CountedRow {
@@ -104,7 +130,7 @@ export class Counter implements MatchCounter {
     this.intervalMs = intervalMs;
     let timed = inInterval.get(row);
     if (timed === undefined) {
-      const values = spec.fields.length === 0 ? [] : rowOfText(row.text!);
+      const values = spec.fields.length === 0 ? [] : rowOfText(row.text);
       timed = this.run.combined.rowOf(withInterval(spec, timeUs, values));
       inInterval.set(row, timed);
     }
@@ -126,9 +152,10 @@ export class Counter implements MatchCounter {
     return 'counted';
   }
 
-  /** Counts a record by decoding it. `known` is its row if that was found without decoding, but has no text yet. */
-  private takeDecoded(bytes: Uint8Array, frame: Frame, known: CountedRow | null): Counted {
+  /** Decodes the parts of a match that the groupings without a row need. */
+  private decode(bytes: Uint8Array, frame: Frame): RecordRows | 'declined' | 'pending' {
     const { spec, schemaCache, control } = this.parts;
+    const fields = this.groupings.filter((_, at) => this.found[at] === null).flat();
     const decoder = (this.decoder ??= this.parts.makeDecoder());
     const found = this.recordOf(bytes, frame);
     // With too many unknown schemas, not all are requested, so a key or a schema's name would silently be missing.
@@ -136,27 +163,25 @@ export class Counter implements MatchCounter {
     // Check the clock after this record: a small payload may decompress to a large one.
     control.checkSoon();
     schemaCache.takeWanted();
-    const key = this.fields.some(needsKey) ? decoder.readableKey(found, spec.padsTimes)?.json : undefined;
+    const key = fields.some(needsKey) ? decoder.readableKey(found, spec.padsTimes)?.json : undefined;
     // A binary key can look like a schema prefix. Don't spend registry requests, which payloads need, on keys.
     if (schemaCache.takeWanted().length > 0) return 'declined';
-    const { json, names } = this.fields.some(needsPayload) ? decoder.readable(found, spec.padsTimes) : UNREAD;
+    const { json, names } = fields.some(needsPayload) ? decoder.readable(found, spec.padsTimes) : UNREAD;
     // Wait for the schema, except for a line of a file. Only the search of a log continues if the registry is down.
     if (schemaCache.hasWanted) return 'record' in found ? 'pending' : 'declined';
     if (json === undefined) return 'declined';
-    const rows = new RecordRows(found, { payload: json, names, key }, spec.padsTimes);
-    if (known !== null) known.text = copyText(rowText(rows.selected(spec.fields)));
-    this.run.add(rows, this.parts.lines?.timeUs);
-    return this.noteMatch(frame);
+    return new RecordRows(found, { payload: json, names, key }, spec.padsTimes);
   }
 
   /** Returns undefined for a line that ended in two carriage returns: the decoder would strip the second too. */
   private recordOf(bytes: Uint8Array, frame: Frame): RowRecord | undefined {
-    const { format, topic, partition } = this.parts;
+    const { format } = this.parts;
+    const { topic, partition } = this.match;
     const { offset } = frame;
     if (format === 'ndjson') {
       const payload = Buffer.from(bytes.subarray(frame.payloadStart, frame.payloadEnd));
       if (payload.at(-1) === CARRIAGE_RETURN) return undefined;
-      return { payload, line: offset, offset, topic, partition: topic === undefined ? undefined : partition };
+      return { payload, line: offset, offset, topic, partition };
     }
     const copy = Buffer.from(bytes.subarray(frame.frameStart, frame.frameEnd));
     const { payload, record } = splitDeliveredRecord({ offset, format, hasPayload: true, frame: copy });

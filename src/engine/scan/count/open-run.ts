@@ -30,7 +30,7 @@ class Grouping {
   add(row: CountedRow): void {
     if (row.count === 0) {
       this.rows.push(row);
-      this.bytes += row.text!.length + ROW_BYTES;
+      this.bytes += row.text.length + ROW_BYTES;
     }
     row.count += 1;
   }
@@ -44,12 +44,18 @@ class Grouping {
   }
 }
 
+interface FieldCounts {
+  readonly values: Grouping;
+  present: number;
+  isPartial: boolean;
+}
+
 export class OpenRun {
   /** The counts grouped by the time interval and all of `spec.fields` together. */
   readonly combined: Grouping = new Grouping();
   private readonly spec: RowSpec;
   private readonly misses: FieldMisses[];
-  private readonly each: readonly { readonly values: Grouping; present: number; isPartial: boolean }[];
+  private readonly each: readonly FieldCounts[];
   private bytesOfEach = 0;
 
   constructor(spec: RowSpec) {
@@ -62,21 +68,41 @@ export class OpenRun {
     return this.combined.bytes + this.bytesOfEach >= RUN_BYTES_MAX;
   }
 
-  add(record: RecordRows, timeUs: number = record.timeUs): void {
-    const { spec, combined, each } = this;
-    for (const row of record.counted(spec.fields, this.misses).rows)
-      combined.add(combined.rowOf(withInterval(spec, timeUs, row)));
-    each.forEach((field, at) => {
-      const { rows, isWhole } = record.counted([spec.each![at]!]);
-      if (rows.some(([json]) => json !== undefined)) field.present += 1;
-      if (!isWhole) field.isPartial = true;
-      for (const row of rows) {
-        if (row[0] === undefined) continue;
-        if (row[0].length > LISTED_VALUE_LENGTH_MAX) field.isPartial = true;
-        else field.values.add(field.values.rowOf(row));
-      }
-    });
-    this.bytesOfEach = each.reduce((sum, { values }) => sum + values.bytes, 0);
+  /** Counts a decoded record in every grouping. */
+  add(record: RecordRows): void {
+    for (let grouping = 0; grouping <= this.each.length; grouping++) this.addDecoded(grouping, record, record.timeUs);
+  }
+
+  /** `grouping` is an index into `groupingsOf(spec)`. */
+  addDecoded(grouping: number, record: RecordRows, timeUs: number): void {
+    const { spec, combined } = this;
+    if (grouping === 0) {
+      for (const row of record.counted(spec.fields, this.misses).rows)
+        combined.add(combined.rowOf(withInterval(spec, timeUs, row)));
+      return;
+    }
+    const field = this.each[grouping - 1]!;
+    const { rows, isWhole } = record.counted([spec.each![grouping - 1]!]);
+    if (rows.some(([json]) => json !== undefined)) field.present += 1;
+    if (!isWhole) field.isPartial = true;
+    for (const row of rows) if (row[0] !== undefined) this.list(field, row[0], row);
+  }
+
+  /** Counts a record's only value of the field `spec.each[at]`. */
+  addValue(at: number, row: CountedRow | Row): void {
+    const json = 'text' in row ? row.text : row[0];
+    if (!json) return;
+    const field = this.each[at]!;
+    field.present += 1;
+    this.list(field, json, row);
+  }
+
+  private list(field: FieldCounts, json: string, row: CountedRow | Row): void {
+    const { values } = field;
+    const { bytes } = values;
+    if (json.length > LISTED_VALUE_LENGTH_MAX) field.isPartial = true;
+    else values.add('text' in row ? row : values.rowOf(row));
+    this.bytesOfEach += values.bytes - bytes;
   }
 
   /** Call it once, and last. */

@@ -47,6 +47,11 @@ export function allFields({ fields, each = [] }: RowSpec): RowField[] {
   return [...fields, ...each];
 }
 
+/** The fields of each way to group the matches: first all of `fields` together, then each of `each` on its own. */
+export function groupingsOf({ fields, each = [] }: RowSpec): (readonly RowField[])[] {
+  return [fields, ...each.map((field) => [field])];
+}
+
 export function noMisses({ fields }: RowSpec): FieldMisses[] {
   return fields.map(() => ({ packed: 0, dotted: 0, cut: 0 }));
 }
@@ -139,7 +144,7 @@ export class RecordRows {
   private keyFor({ path, inner }: RowField, record: LogRecord): PrintedValue | undefined {
     const { key } = this.parts;
     const isAsStored = key === undefined || (path.length === 1 && inner?.[0]!.of === 'json');
-    return isAsStored ? (this.storedKey ??= printed(keyText(record))) : (this.decodedKey ??= printed(key));
+    return isAsStored ? (this.storedKey ??= printed(keyText(record.key))) : (this.decodedKey ??= printed(key));
   }
 
   private noteMiss({ root, path }: RowField, misses: FieldMisses): void {
@@ -170,6 +175,6 @@ function recordTime({ id, timestamp }: LogRecord, isPadded: boolean): string | u
   return time !== undefined && isPadded && id !== undefined ? withFraction(time, 6) : time;
 }
 
-function keyText({ key }: LogRecord): string | undefined {
+export function keyText(key: LogRecord['key']): string | undefined {
   return key ? JSON.stringify(textOf(key) ?? { base64: base64Of(key) }) : undefined;
 }

@@ -148,7 +148,7 @@ export class RecordDecoder {
     const key = 'record' in found ? found.record.key : null;
     if (!key) return undefined;
     // Most keys are plain words, on which the decoder fails slowly. No JSON object or schema prefix starts like a word.
-    const isWord = /\w/.test(String.fromCharCode(key[0] ?? 0)) && !hasHeader(found, KEY_SCHEMA_NAMES);
+    const isWord = startsLikeWord(key) && !hasHeader(found, KEY_SCHEMA_NAMES);
     const datum = isWord ? null : this.readingOf(found).keyDatum;
     if (datum?.decoded.ok !== true || (datum.name === undefined && !(datum.decoded.value instanceof Map)))
       return windowedText(key);
@@ -198,11 +198,15 @@ export function createMatchDecoder(
     : own;
 }
 
-function printed(value: Value, padsTimes: boolean): string {
+export function printed(value: Value, padsTimes: boolean): string {
   return readableJson(padsTimes ? withPaddedTimes(value) : value);
 }
 
-function windowedText(key: Uint8Array): ReadableKey | undefined {
+export function startsLikeWord(key: Uint8Array): boolean {
+  return /\w/.test(String.fromCharCode(key[0] ?? 0));
+}
+
+export function windowedText(key: Uint8Array): ReadableKey | undefined {
   const end = windowedTextEnd(key, 0, key.length);
   if (end < 0) return undefined;
   return { json: JSON.stringify(bufferOf(key).toString('utf8', 0, end)), window: windowOf(key.subarray(end)) };

@@ -75,7 +75,7 @@ export function timeOf(micros: bigint): string | undefined {
 }
 
 /** A name that is repeated gets the list of its values. Bytes that aren't UTF-8 become `{"base64": …}`. */
-export function headersByName(record: LogRecord): object {
+export function headersByName(record: Pick<LogRecord, 'headerBlock' | 'hasOddHeaders' | 'decodedHeaders'>): object {
   if (record.decodedHeaders !== undefined) return record.decodedHeaders.byName;
   const byName = new Map<string, unknown[]>();
   for (const { key, value } of headersOf(record)) {

@@ -2,54 +2,74 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { Columns } from '../../../../src/cli/search/grep/columns.js';
 import { KNOWN_BYTES_MAX, OPEN_RUNS_MAX, RUN_BYTES_MAX } from '../../../../src/engine/scan/count/limits.js';
-import { needsPayload, noMisses, RecordRows, UNREAD } from '../../../../src/engine/scan/count/row.js';
-import { rowText } from '../../../../src/engine/scan/count/row-text.js';
+import { OpenRun } from '../../../../src/engine/scan/count/open-run.js';
+import { allFields, needsPayload, RecordRows, UNREAD } from '../../../../src/engine/scan/count/row.js';
 import { RecordDecoder, splitDeliveredRecord } from '../../../../src/engine/scan/describe/record-decoder.js';
-import { forEachRow, recordsOf, runBytes } from '../../../../src/engine/scan/pages/plain-page.js';
+import {
+  type CountedRows,
+  forEachRow,
+  recordsOf,
+  type RowCounts,
+  runBytes,
+} from '../../../../src/engine/scan/pages/plain-page.js';
 import type { RowSpec } from '../../../../src/engine/scan/plan/spec.js';
+import { randomBlock } from '../../../support/random/random-headers.js';
 import { breakJson, randomJson, randomScalar } from '../../../support/random/random-json.js';
 import { join, TYPED_FIELDS } from '../../../support/random/random-typed.js';
 import { Seeded } from '../../../support/random/seeded.js';
-import { type Payload, runner, scan, someAvro, someProtobuf } from './stage.js';
+import { type Payload, runner, scan, someAvro, someProtobuf, type Stored } from './stage.js';
 
 const rowsBy = (paths: string, padsTimes = false): RowSpec => new Columns(paths, '--count-by', padsTimes).spec;
 
 afterEach(() => void vi.restoreAllMocks());
 
-/** Returns the matches of each row, the misses of each field, and the offsets of the records without a row. */
-function readPlainly(payloads: readonly Payload[], where: string, rows: RowSpec) {
-  const { spec, pages } = scan(payloads, where);
-  const decoder = new RecordDecoder(runner.compiler, spec.filters[0]!, []);
-  const [counts, misses, sent] = [{} as Record<string, number>, noMisses(rows), [] as number[]];
-  for (const record of pages.flatMap(recordsOf)) {
-    const found = splitDeliveredRecord(record);
-    const { json, names } = rows.fields.some(needsPayload) ? decoder.readable(found, rows.padsTimes) : UNREAD;
-    if (record.fault !== undefined || json === undefined) {
-      sent.push(record.offset);
-      continue;
-    }
-    const values = new RecordRows(found, { payload: json, names, key: undefined }, rows.padsTimes);
-    const text = rowText(values.selected(rows.fields, misses));
-    counts[text] = (counts[text] ?? 0) + 1;
-  }
-  return { counts, packed: misses.map(({ packed }) => packed), sent };
+/** Adds up the matches of each row, the misses of each field, and the counts of each separately counted field. */
+function totalOf(runs: readonly CountedRows[], rows: RowSpec) {
+  const sum = (parts: readonly RowCounts[]) => {
+    const counts: Record<string, number> = {};
+    for (const part of parts) forEachRow(part, (text, more) => (counts[text] = (counts[text] ?? 0) + more));
+    return counts;
+  };
+  const each = rows.each?.map((_, at) => {
+    const parts = runs.map((run) => run.each[at]!);
+    const present = parts.reduce((all, part) => all + part.present, 0);
+    return { counts: sum(parts), present, isPartial: parts.some(({ isPartial }) => isPartial) };
+  });
+  const packed = rows.fields.map((_, at) => runs.reduce((all, { misses }) => all + misses[at]!.packed, 0));
+  return { counts: sum(runs), packed, each };
 }
 
-function count(payloads: readonly Payload[], where: string, rows: RowSpec, recordsMax?: number) {
+/** Decodes every match. `sent` has the offsets of the records without a row. */
+function readPlainly(payloads: readonly Stored[], where: string, rows: RowSpec) {
+  const { spec, pages } = scan(payloads, where);
+  const decoder = new RecordDecoder(runner.compiler, spec.filters[0]!, []);
+  const [run, sent] = [new OpenRun(rows), [] as number[]];
+  for (const record of pages.flatMap(recordsOf)) {
+    const found = { ...splitDeliveredRecord(record), topic: 'orders', partition: spec.partitionId };
+    const { json, names } = allFields(rows).some(needsPayload) ? decoder.readable(found, rows.padsTimes) : UNREAD;
+    const key = decoder.readableKey(found, rows.padsTimes)?.json;
+    if (record.fault !== undefined || json === undefined) sent.push(record.offset);
+    else run.add(new RecordRows(found, { payload: json, names, key }, rows.padsTimes));
+  }
+  return { ...totalOf([run.end()], rows), sent };
+}
+
+function count(payloads: readonly Stored[], where: string, rows: RowSpec, recordsMax?: number) {
   const { pages } = scan(payloads, where, rows, recordsMax);
   const [runs, sent] = [pages.flatMap((page) => page.runs ?? []), pages.flatMap(({ offsets }) => offsets)];
-  const counts: Record<string, number> = {};
-  for (const run of runs) forEachRow(run, (text, more) => (counts[text] = (counts[text] ?? 0) + more));
   expect(sent.filter((offset) => runs.some(({ from, to }) => offset >= from && offset < to))).toEqual([]);
-  const packed = rows.fields.map((_, at) => runs.reduce((sum, { misses }) => sum + misses[at]!.packed, 0));
-  return { counts, packed, sent };
+  return { ...totalOf(runs, rows), sent };
 }
 
 const LOOK_ALIKES = String.raw`1 1.0 1.00 1e0 "1" 0 -0 -0.0 "a" "\u0061" "\ud800" "\udc00" "\ufffd" NaN "NaN" null ""
   9007199254740993 18446744073709551616`.split(/\s+/);
 
+/** Too long for the cache of rows, too long to be listed, and too long to be listed only as it is written. */
+const LONG_TEXTS = ['x'.repeat(300), 'x'.repeat(1100), String.raw`\u0061`.repeat(200)].map((text) => `"${text}"`);
+
 function someJson(random: Seeded): Payload {
-  const scalar = (): string => (random.chance(0.5) ? random.pick(LOOK_ALIKES) : randomScalar(random));
+  const scalar = (): string =>
+    random.chance(0.5) ? random.pick([...LOOK_ALIKES, ...LONG_TEXTS, '[1,\n\t2 ]']) : randomScalar(random);
   const value = (): string => randomJson(random, { keys: ['a', 'b', 'type_url'], depth: 2, scalar });
   const member = (): string => `"${random.pick(['a', 'b', String.raw`\u0061`])}":${random.pick([scalar, value])()}`;
   const json = Buffer.from(random.chance(0.8) ? `{${member()}, ${member()}}` : value());
@@ -59,11 +79,29 @@ function someJson(random: Seeded): Payload {
 
 const JSON_PATHS = ['a', 'b', 'a.a', 'a.b', 'a[0]', 'a.b[1]', 'a.type_url', 'payload', 'payload[0]', 'record.key'];
 
+function someKafkaRecord(random: Seeded): Stored {
+  const bytes = () => random.pick([null, '', 'x', '1', '"é', '{"a": 1}', 'y'.repeat(1100), join(255), join(97, 255)]);
+  const header = () => [random.pick(['a', 'a', 'é', 'kafka.key', '__proto__', join(255)]), bytes()] as const;
+  return { key: bytes(), value: someJson(random), headers: Array.from({ length: random.pick([0, 1, 2, 4]) }, header) };
+}
+
+function someIggyRecord(random: Seeded, offset: number): Stored {
+  return { offset, payload: Buffer.from(random.pick(['{"b":1}', '{"a":1.50}', '{'])), headers: randomBlock(random) };
+}
+
+const RECORD_PATHS = ['a', 'headers.a', 'headers["é"]', 'record.key', 'record.partition', 'record.topic'];
+
 describe('counts equal those of a plain read', () => {
   it.each([
     { name: 'JSON', makers: [someJson], paths: JSON_PATHS },
     { name: 'Avro', makers: [someAvro], paths: TYPED_FIELDS.avro.filter((path) => path[0] !== '(') },
     { name: 'Protobuf', makers: [someProtobuf], paths: [...TYPED_FIELDS.protobuf, 'note', 'none'] },
+    {
+      name: 'Kafka',
+      makers: [someKafkaRecord],
+      paths: [...RECORD_PATHS, ...['kafka.key', '__proto__', 'base64:/w=='].map((name) => `headers["${name}"]`)],
+    },
+    { name: 'Iggy', makers: [someIggyRecord], paths: [...RECORD_PATHS, 'headers.unit', 'headers["agdx.ct"]'] },
     {
       name: 'a mix',
       makers: [someJson, someAvro, someProtobuf],
@@ -72,9 +110,17 @@ describe('counts equal those of a plain read', () => {
   ])('for random records of $name', ({ makers, paths }) => {
     const random = new Seeded(48);
     for (const list of paths.flatMap((path) => [path, `${path},${random.pick(paths)}`])) {
-      const payloads = Array.from({ length: 2000 / paths.length }, () => random.pick(makers)(random));
+      const payloads = Array.from({ length: 2000 / paths.length }, (_, at) =>
+        random.pick<(random: Seeded, offset: number) => Stored>(makers)(random, at),
+      );
       const where = random.pick(['true', 'true', 'payload != null', 'has(payload.b) || ratio > 1']);
-      const rows = rowsBy(list, random.chance(0.5));
+      const rows = {
+        ...rowsBy(list, random.chance(0.5)),
+        ...(random.chance(0.5) && {
+          each: [...list.split(','), random.pick(paths)].flatMap((one) => rowsBy(one).fields),
+        }),
+        ...(random.chance(0.3) && { everyMs: 5000 }),
+      };
       const expected = readPlainly(payloads, where, rows);
       expect(Object.keys(expected.counts)).not.toEqual([]);
       expect({ list, ...count(payloads, where, rows, random.pick([13, 4096])) }).toEqual({ list, ...expected });
@@ -83,13 +129,27 @@ describe('counts equal those of a plain read', () => {
 });
 
 describe('a counter', () => {
-  it('decodes no record for plain values, and one for each typed value', () => {
+  it('decodes no record for plain and typed values', () => {
     const decoded = vi.spyOn(RecordDecoder.prototype, 'readable');
     const json = ['{"status":"x"}', '{"status":7}', '{"status":null}', '{"status":true}', '{}'];
     const paid = join(0, 0, 0, 0, 2, 0, 4 << 3, 2);
     const { counts } = count([...json, paid, ...json, paid, paid], 'record.offset >= 0', rowsBy('status'));
     expect(counts).toEqual({ '"x"': 2, 7: 2, null: 2, true: 2, '': 2, '"PAID"': 3 });
-    expect(decoded).toHaveBeenCalledOnce();
+    expect(decoded).not.toHaveBeenCalled();
+  });
+
+  it.each([
+    { make: () => '{"a":[{"b":1.50}]}', paths: 'a[0].b,a,headers.a,record.key,record.topic' },
+    { make: someAvro, paths: 'amount,at,ratio,items[0].amount,record.schema' },
+    { make: someProtobuf, paths: 'amount,at,took,status,ratio,record.schema' },
+  ])('decodes no record to count each of $paths', ({ make, paths }) => {
+    const random = new Seeded(49);
+    const payloads = Array.from({ length: 50 }, () => make(random));
+    const rows = { fields: [], padsTimes: false, each: rowsBy(paths).fields };
+    const expected = readPlainly(payloads, 'true', rows);
+    const decoded = vi.spyOn(RecordDecoder.prototype, 'readable');
+    expect(count(payloads, 'true', rows)).toEqual(expected);
+    expect(decoded).toHaveBeenCalledTimes(expected.sent.length);
   });
 
   it('carries few runs from slice to slice', () => {

@@ -5,7 +5,8 @@ import { planSegments } from '../../../../src/engine/scan/plan/plan-segments.js'
 import { planScan } from '../../../../src/engine/scan/plan/plan.js';
 import { locateSegments } from '../../../../src/engine/scan/plan/query.js';
 import type { ScanState } from '../../../../src/engine/scan/task.js';
-import { kafkaBatch } from '../../../support/kafka/kafka-writer.js';
+import { kafkaBatch, type KafkaRecordInput } from '../../../support/kafka/kafka-writer.js';
+import { encodeIggySegment, type IggyRecord } from '../../../support/segment/iggy-frames.js';
 import { CAPS, newRunner, WIDE_BOUNDS } from '../../../support/scan/scan-harness.js';
 import type { CodecName } from '../../../../src/core/codecs.js';
 import type { PlainPage } from '../../../../src/engine/scan/pages/plain-page.js';
@@ -20,6 +21,8 @@ import {
 import type { Seeded } from '../../../support/random/seeded.js';
 
 export type Payload = Uint8Array | string | null;
+/** A payload, or a whole record of Kafka or of Iggy. */
+export type Stored = Payload | KafkaRecordInput | IggyRecord;
 
 const schemas = [TYPED_AVRO, TYPED_PROTOBUF].map((source, at) => ({ id: at + 1, source, hash: schemaHash(source) }));
 export const runner = newRunner({ schemas });
@@ -33,17 +36,24 @@ export function timeMsAt(offset: number): number | undefined {
   return offset % 11 === 10 ? undefined : 1_767_225_600_000 + offset * 250 - (offset % 4) * 1000;
 }
 
+function segmentOf(stored: readonly Stored[]) {
+  if (stored.some((one) => one instanceof Object && 'payload' in one))
+    return { format: 'iggy', bytes: encodeIggySegment(stored as IggyRecord[]) } as const;
+  const records = stored.map((one, at) => ({
+    ...(one instanceof Object && 'value' in one ? one : { key: `k${at % 3}`, value: one as Payload }),
+    timestamp: timeMsAt(at) ?? -1,
+  }));
+  return { format: 'kafka', bytes: kafkaBatch({ records }) } as const;
+}
+
 export function scan(
-  payloads: readonly Payload[],
+  payloads: readonly Stored[],
   where: string,
   countBy?: RowSpec,
   recordsMax = 4096,
   codec: CodecName = 'auto',
 ): { spec: ScanSpec; pages: PlainPage[] } {
-  const bytes = kafkaBatch({
-    records: payloads.map((value, at) => ({ key: `k${at % 3}`, value, timestamp: timeMsAt(at) ?? -1 })),
-  });
-  const place = { ...locateSegments([{ format: 'kafka', bytes }]), source: { stream: 'shop', topic: 'orders' } };
+  const place = { ...locateSegments([segmentOf(payloads)]), source: { stream: 'shop', topic: 'orders' } };
   const filters = [
     { dialect: 'cel', filter_text: where, codec, fault_policy: 'pass', foreign_policy: 'pass' } as const,
   ];
