@@ -77,8 +77,15 @@ export async function runGrep(
   let status: GrepStatus | undefined;
   // With a pipe, `winnow grep src/a.ts` is more likely a search for that name.
   const hasNoInput = files.length === 0 && (process.stdin.isTTY || schemeOf(argument) !== undefined);
-  // A busy main thread would start a worker even for little work. So for such inputs, go by measured progress.
-  const isPaced = workers === 1 && options.follow !== true && given.every(keepsMainThreadBusy);
+  // A busy main thread would start a worker even for little work. So for such inputs, and for files whose matches are
+  // printed, go by measured progress.
+  const printsFiles =
+    options.count !== true &&
+    options.countBy === undefined &&
+    !quiet &&
+    !filesWithMatches &&
+    given.every(({ kind }) => kind === 'file');
+  const isPaced = workers === 1 && options.follow !== true && (printsFiles || given.every(keepsMainThreadBusy));
   const shareRead = (): number | undefined => (hasTopic ? status?.reached?.share : status?.shareRead);
   const outlook = hasTopic || isPaced ? { patienceMs: PATIENCE_MS.measured, shareRead } : undefined;
   return withLocalEngine({ stores, brokers, ...deps, workers, outlook, hashes }, async (engine) => {
