@@ -4,7 +4,7 @@ import type { TimeCounts } from '../core/histogram.js';
 import type { RunRequest } from '../server/run/run-request.js';
 import type { CountedRun } from '../engine/scan/pages/plain-page.js';
 import type { QueryFilter, ScanQuery } from '../engine/scan/plan/query.js';
-import type { RowSpec, ScanSpec } from '../engine/scan/plan/spec.js';
+import type { LineSpec, RowSpec, ScanSpec } from '../engine/scan/plan/spec.js';
 import type { FilterPolicy, FoundRecord, SliceKeys } from '../engine/scan/task.js';
 import type { RemoteView } from '../connectors/remote/remote-log.js';
 import type { LeftOut } from '../api/page.js';
@@ -83,6 +83,8 @@ interface SearchOptions {
    * keep up with what was examined.
    */
   countBy: { readonly rows: RowSpec; readonly isUnordered?: boolean; take(run: CountedRun): void };
+  /** Workers print the frames of `select`. Any match may still arrive as a record, and in a view all do. */
+  lines: LineSpec;
   wantsHistogram: boolean;
   /** Judges only each key's latest record in its topic, within the range. The budgets don't cover finding those. */
   latest: boolean;

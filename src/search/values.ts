@@ -10,7 +10,7 @@ import { parseRowField } from '../engine/scan/count/fields.js';
 import { EVERY_MS_MAX } from '../engine/scan/count/limits.js';
 import { valuesMember } from '../engine/scan/count/row-text.js';
 import { objectText } from '../core/json/object-text.js';
-import type { RowField, RowSpec } from '../engine/scan/plan/spec.js';
+import type { LineSpec, RowField, RowSpec } from '../engine/scan/plan/spec.js';
 import type { SearchRequest } from '../api/browse/search.js';
 
 type CountedRow = ReturnType<Counts['rows']>[number];
@@ -52,6 +52,18 @@ export function selectionOf(request: SearchRequest): Pick<RecordForm, 'select'> 
   if (request.raw === true)
     refuse('invalid_request', 'With `select`, only its values are sent. Remove `raw` or `select`.', { field: '/raw' });
   return { select: { names: request.select, fields: fieldsOf(request, 'select') } };
+}
+
+/** Says how the workers of a scan print the frames of `select`. They don't know the fields of `record`. */
+export function linesOf({
+  select,
+  valueBytesMax,
+  isText,
+}: Omit<RecordForm, 'filter' | 'schemas'>): LineSpec | undefined {
+  if (select === undefined || select.fields.some(({ root }) => root === 'record')) return undefined;
+  const rows = { fields: select.fields, padsTimes: false };
+  const print = { form: 'object', rows, names: [], isVerbatim: false } as const;
+  return { isAvro: false, print, selected: { names: select.names, valueBytesMax, isText } };
 }
 
 function fieldsOf(request: SearchRequest, member: 'select' | 'count_by' | 'count_each'): RowField[] {

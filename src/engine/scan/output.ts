@@ -3,6 +3,7 @@
  *
  *   verdict ► Output ┬► pages (`pages/filter-pager.ts`) ► decoded records (`describe/`)
  *                    ├► printed lines (`lines/line-printer.ts`) ► pages
+ *                    ├► a search's selected values (`describe/selected-frame.ts`) ► pages
  *                    ├► counts (`count/counter.ts`)
  *                    └► Kafka batches (`fetch/filter-batcher.ts`)
  *

@@ -43,6 +43,7 @@ import { buildContinuation, type SliceContext } from './pages/filter-pager.js';
 import { ScanBudgets } from './budgets.js';
 import { needsProof, computeHintProof } from './hint-proof.js';
 import { dropVoidHints, HintSampler, type SampledSlice } from './hints/sampler.js';
+import { SelectedPrinter } from './describe/selected-frame.js';
 import { LinePrinter } from './lines/line-printer.js';
 import { frameFormatOf } from './open-segment.js';
 import { PageBuffers } from './pages/page-buffers.js';
@@ -263,8 +264,11 @@ export class SliceRunner {
     let bufferedBytes = 0;
     const bufferedBytesMax = openPagesBytesMax(spec);
     const frameFormat = frameFormatOf(state.cursor.opened, scan.spec.segments);
-    const printer = spec.lines && new LinePrinter(spec.lines, scan.entries[0]!.lowered, scan.matchJson);
-    this.counter = this.createCounter(scan, frameFormat, control, printer);
+    const { lines } = spec;
+    const linePrinter =
+      lines && !lines.selected ? new LinePrinter(lines, scan.entries[0]!.lowered, scan.matchJson) : undefined;
+    const printer = lines?.selected ? new SelectedPrinter(lines, frameFormat, scan.matchJson) : linePrinter;
+    this.counter = this.createCounter(scan, frameFormat, control, linePrinter);
     const context: SliceContext = {
       spec,
       limits: this.compiler.limits,

@@ -497,6 +497,8 @@ export interface FoundRecord extends DeliveredRecord {
   /** Only in a search of several topics. */
   readonly topic?: string;
   readonly partition: number;
+  /** True if it has only its offset and time, and most of its reply frame as the payload (`SelectedPrinter`). */
+  readonly isPrinted?: boolean;
 }
 
 /** Decodes what a search has found, and writes its frames for at most `timeMaxMs` (docs/contract/search.md §3). */

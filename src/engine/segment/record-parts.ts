@@ -74,7 +74,10 @@ export function headersOf({
   return (headerBlock && decodeHeaderBlock(headerBlock, 0, headerBlock.length, hasOddHeaders)) ?? [];
 }
 
-function integerOf<LargeInteger>(value: bigint, notation: Notation<unknown, LargeInteger>): number | LargeInteger {
+export function integerOf<LargeInteger>(
+  value: bigint,
+  notation: Notation<unknown, LargeInteger>,
+): number | LargeInteger {
   const double = Number(value);
   return Number.isSafeInteger(double) ? double : notation.largeInteger(value);
 }

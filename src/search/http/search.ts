@@ -30,7 +30,7 @@ import { SATELLITES } from '../../server/http/routes/openapi-examples.js';
 import { queryOf } from './search-query.js';
 import { codecProblem, heldBackMember, inRequest, lastFrame, partitionsOf, progressFrame } from './search-reply.js';
 import { progressPauseMs, requestWarnings, topicEntry, unreadProblems } from './search-reply.js';
-import { type Counting, countingOf, selectionOf, textWithCounts } from '../../search/values.js';
+import { type Counting, countingOf, linesOf, selectionOf, textWithCounts } from '../../search/values.js';
 import { withWarnings } from '../../server/http/routes/warnings.js';
 
 /**
@@ -167,6 +167,7 @@ class SearchReply {
         leaderWaitMs: this.request.deadline_ms === undefined ? undefined : budgets.deadline_ms,
       },
       keyBudgets: { examined: caps.max_examined, bytes: caps.max_examined_bytes },
+      lines: linesOf(this.form),
       countBy: counting && { rows: counting.rows, isUnordered: true, take: (run) => counting.counts.add(run) },
     };
   }

@@ -90,8 +90,13 @@ function findingsOf(
     const { frames, offsets, unevaluated, stop, fault } = page;
     // Copy the record's bytes, because a match may wait long for its delivery. A subarray would keep the whole page in
     // memory, and the search's memory accounting wouldn't see that.
-    for (const one of recordsOf(page))
-      add(one.offset, one.fault, { partition, ...one, frame: new Uint8Array(one.frame), ...label });
+    const unprinted = page.unprinted && new Set(page.unprinted);
+    for (const [at, one] of recordsOf({ ...page, unprinted: undefined }).entries()) {
+      const { offset, format, hasPayload } = one;
+      const frame = new Uint8Array(one.frame);
+      const record = { partition, offset, format, hasPayload, frame, fault: one.fault };
+      add(offset, one.fault, Object.assign(record, label, unprinted?.has(at) === false && { isPrinted: true }));
+    }
     const reasons = new Map(unevaluated.map(({ offset, reason }) => [offset, reason]));
     if (frames === undefined)
       for (const offset of offsets.length > 0 ? offsets : reasons.keys()) add(offset, reasons.get(offset));

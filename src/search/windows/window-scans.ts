@@ -258,6 +258,7 @@ export class WindowScans {
       end: isOpenEnded || log.openChunks !== undefined ? undefined : to,
       reply: replyOf(this.#query),
       countBy: place.view === undefined ? this.#countBy : undefined,
+      lines: place.view === undefined && replyOf(this.#query) === 'records' ? this.#query.lines : undefined,
       budgets: budgetsOf(window),
     });
   }

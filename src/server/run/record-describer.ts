@@ -11,6 +11,7 @@ import type { Clock } from '../../core/clock.js';
 import { asRefusal, type Problem, Refusal } from '../../core/error-codes.js';
 import { DEADLINE_MS_DEFAULT } from '../../core/limits/limits.js';
 import type { Counts } from '../../engine/scan/count/counts.js';
+import { printedFrame } from '../../engine/scan/pages/plain-page.js';
 import type { RowSpec } from '../../engine/scan/plan/spec.js';
 import type { FoundRecord, DescribeReply, DescribeTask, WorkerTask } from '../../engine/scan/task.js';
 import type { MetSchemas } from './fetched-schemas.js';
@@ -92,6 +93,13 @@ export class RecordDescriber {
       const isFlooded = told.keys?.isFlooded === true || told.payloads?.isFlooded === true;
       const next = withinSize(records.slice(at, at + countMax));
       const some = isFlooded ? ofFirstTopic(next) : next;
+      if (some.every(({ isPrinted }) => isPrinted)) {
+        at += some.length;
+        onFrames?.(some);
+        const topicOf = (one: FoundRecord) => (this.form.namesTopics === true ? (one.topic ?? topic) : undefined);
+        yield some.map((one) => `${printedFrame(one, topicOf(one))}\n`).join('');
+        continue;
+      }
       const task = { kind: 'describe', ...this.form, records: some, told, isRegistryDown, timeMaxMs } as const;
       const reply = await run({ ...task, topic, countBy, answers: told.payloads }).catch(asRefusal);
       if (!(reply instanceof Refusal)) {

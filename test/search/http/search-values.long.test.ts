@@ -3,6 +3,8 @@ import { beforeAll, describe, expect, it } from 'vitest';
 import { errorsByService } from '../../../examples/errors-by-service.js';
 import { cel, type SearchOptions, type SearchProgress } from '../../../src/client/client.js';
 import { progressPauseMs } from '../../../src/search/http/search-reply.js';
+import { randomJson, randomScalar } from '../../support/random/random-json.js';
+import { Seeded } from '../../support/random/seeded.js';
 import { CLUSTER, SearchStage, START_MS } from './search-stage.js';
 
 const ID = '2252587866922698251';
@@ -23,6 +25,11 @@ beforeAll(() => {
   stage.write('logs-b', 240, { level: 'ERROR' });
   stage.write('odd', 0, `{"id":${ID},"log":"{\\"level\\":3}","none":null,"__proto__":1,"text":"${'-'.repeat(99)}"}`);
   stage.broker.log('odd', 0).append([Uint8Array.of(0xff, 0xfe)]);
+  const random = new Seeded(50);
+  const scalar = () => random.pick(['1.50', '"\\u0061é"', '[1,\n\t2 ]', 'NaN', randomScalar(random)]);
+  const value = () => randomJson(random, { keys: ['a', 'b'], depth: 2, scalar });
+  for (let at = 0; at < 200; at++)
+    stage.write('random', at, at % 9 === 0 ? value() : `{"a": ${value()},\r\n"b":${value()}}`);
 });
 
 describe('select', () => {
@@ -36,6 +43,23 @@ describe('select', () => {
     expect(records[0]!.values).toEqual({ 'json(log).level': 3, none: null, 'record.topic': 'odd' });
     for (const member of ['payload', 'key_text']) expect(records[0]).not.toHaveProperty(member);
   });
+
+  it.each([{}, { json_as_text: true, order: 'newest' }, { max_value_bytes: 5 }])(
+    'gives the same frames whether or not the matches are decoded, with %j',
+    async (members) => {
+      const framesOf = async (request: object, select: string[]) => {
+        const { text } = await stage.search({ ...request, ...members, select });
+        return text.split('\n').filter((line) => line.startsWith('{"frame":"record"'));
+      };
+      for (const request of [one('random'), LOGS])
+        for (const select of [['a', 'b.a', 'service'], ['payload'], ['a[0]', 'b[]', 'headers.a']]) {
+          // No record has this field, but asking for it makes the search decode every match.
+          const decoded = await framesOf(request, [...select, 'record.key.none']);
+          expect(decoded).not.toEqual([]);
+          expect(await framesOf(request, select)).toEqual(decoded);
+        }
+    },
+  );
 });
 
 describe('values', () => {

@@ -27,10 +27,13 @@ export function hasNoValue(text: string): boolean {
 
 /** Returns a row as the member `values` of a frame, written as JSON. With `isText` it is `values_json`. */
 export function valuesMember(names: readonly string[], row: Row, isText: boolean): Record<string, string> {
-  const members = row.flatMap((json, at) =>
-    json === undefined ? [] : `${JSON.stringify(names[at])}:${isText ? JSON.stringify(json) : json}`,
-  );
-  return { [isText ? 'values_json' : 'values']: `{${members.join(',')}}` };
+  let members = '';
+  for (let at = 0; at < row.length; at++) {
+    const json = row[at];
+    if (json !== undefined)
+      members += `${members && ','}${JSON.stringify(names[at])}:${isText ? JSON.stringify(json) : json}`;
+  }
+  return isText ? { values_json: `{${members}}` } : { values: `{${members}}` };
 }
 
 /** Copies a string before it is stored. In V8, a substring would keep the whole record's text in memory. */

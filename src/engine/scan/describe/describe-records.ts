@@ -8,16 +8,14 @@ import type { Clock } from '../../../core/clock.js';
 import { base64Of } from '../../segment/header-reply.js';
 import type { ScanCompiler } from '../compile/compile.js';
 import { OpenRun } from '../count/open-run.js';
-import { valuesMember } from '../count/row-text.js';
 import { allFields, needsKey, needsPayload, RecordRows, UNREAD } from '../count/row.js';
+import { frameHead, printedFrame } from '../pages/plain-page.js';
 import type { DescribeReply, DescribeTask, FoundRecord } from '../task.js';
 import { type ReadableKey, type RecordDecoder, splitDeliveredRecord } from './record-decoder.js';
 import { objectText, type WrittenMembers } from '../../../core/json/object-text.js';
-import { describe, storedMembers } from './record-text.js';
+import { describe, fits, startOf } from './record-text.js';
+import { frameTail } from './selected-frame.js';
 import { decoderOfTask } from './task-decoder.js';
-
-/** The most UTF-8 bytes for one UTF-16 code unit. */
-const UNIT_BYTES_MAX = 3;
 
 /**
  * Writes frames until the time is up, or until a record needs a schema that must be fetched first. Keys get their own
@@ -67,10 +65,14 @@ export function describeRecords(compiler: ScanCompiler, task: DescribeTask, cloc
     });
     return { text: '', wanted, ...done, counted: { ...run.end(), undecoded } };
   }
-  const write = (found: Found, at: number): string =>
-    select === undefined || found.fault !== undefined
-      ? writeRecordFrame(found, keys[at], decoder, task)
-      : selectedFrame(found, rowsOf(found, at), task);
+  const write = (found: Found, at: number): string => {
+    if (select === undefined || found.fault !== undefined) return writeRecordFrame(found, keys[at], decoder, task);
+    const topic = task.namesTopics === true ? found.topic : undefined;
+    if (task.records[at]!.isPrinted === true) return printedFrame(task.records[at]!, topic);
+    const rows = rowsOf(found, at);
+    const form = { names: select.names, valueBytesMax: task.valueBytesMax, isText: task.isText };
+    return frameHead(topic, found.partition) + frameTail(found, rows.selected(select.fields), form, rows.isUndecoded);
+  };
   const lines: string[] = [];
   const done = pass('payloads', keys.length, write, (frame) => lines.push(`${frame}\n`));
   return { text: lines.join(''), wanted, ...done };
@@ -127,42 +129,10 @@ export function writeRecordFrame(
   return objectText(Object.assign(short, { key_json, payload_json }), others);
 }
 
-function selectedFrame(found: Found, rows: RecordRows, task: DescribeTask): string {
-  const { names, fields } = task.select!;
-  const cut: [name: string, start: string][] = [];
-  const row = rows.selected(fields).map((json, at) => {
-    if (json === undefined || fits(json, task.valueBytesMax)) return json;
-    cut.push([names[at]!, startOf(json, task.valueBytesMax)]);
-    return undefined;
-  });
-  const { offset, timestamp, time } = storedMembers({ ...found.record, key: undefined, headerBlock: undefined });
-  const members = {
-    frame: 'record',
-    topic: task.namesTopics === true ? found.topic : undefined,
-    partition: found.partition,
-    offset,
-    timestamp,
-    time,
-    payload_bytes: found.payload?.length,
-    is_undecoded: rows.isUndecoded || undefined,
-    cut: cut.length > 0 ? Object.fromEntries(cut) : undefined,
-  };
-  return objectText(members, valuesMember(names, row, task.isText));
-}
-
 /** Takes a member out, and returns it as JSON. */
 function takeJson(members: Record<string, unknown>, name: string): string | undefined {
   const value = members[name];
   if (value === undefined) return undefined;
   members[name] = undefined;
   return JSON.stringify(value);
-}
-
-function fits(text: string, bytes: number): boolean {
-  return text.length * UNIT_BYTES_MAX <= bytes || Buffer.byteLength(text) <= bytes;
-}
-
-/** Returns the whole characters that fit in `bytes` of UTF-8. */
-function startOf(text: string, bytes: number): string {
-  return text.slice(0, new TextEncoder().encodeInto(text, new Uint8Array(bytes)).read);
 }

@@ -212,6 +212,11 @@ export function windowedText(key: Uint8Array): ReadableKey | undefined {
   return { json: JSON.stringify(bufferOf(key).toString('utf8', 0, end)), window: windowOf(key.subarray(end)) };
 }
 
+/** Tests a header block, as Latin-1. False proves that no header names the payload's schema. */
+export function mayNameSchema(block: string): boolean {
+  return SCHEMA_NAMES.some((name) => block.includes(name));
+}
+
 function hasHeader(found: Undecoded, names: readonly string[]): boolean {
   if (!('record' in found) || !found.record.headerBlock?.length) return false;
   // Few records have such a header, and searching the block costs less than decoding it.

@@ -67,11 +67,16 @@ export function textOf(bytes: Uint8Array): string | undefined {
   return isUtf8(bytes) ? bufferOf(bytes).toString() : undefined;
 }
 
+/** PERF: `toISOString` is slow, and a log has many records in each minute. */
+let lastMinute = { minute: NaN, text: '' };
+
 /** RFC 3339 in UTC, with three decimals, or six if it needs them. 0 means no time. */
 export function timeOf(micros: bigint): string | undefined {
   if (micros <= 0n || micros >= TIME_END_US) return undefined;
-  const rest = micros % 1000n === 0n ? '' : String(micros % 1000n).padStart(3, '0');
-  return new Date(Number(micros / 1000n)).toISOString().replace('Z', `${rest}Z`);
+  const [minute, rest] = [Number(micros / 60_000_000n), Number(micros % 60_000_000n)];
+  if (minute !== lastMinute.minute) lastMinute = { minute, text: new Date(minute * 60_000).toISOString().slice(0, 17) };
+  const digits = String(rest).padStart(8, '0');
+  return `${lastMinute.text}${digits.slice(0, 2)}.${digits.slice(2, rest % 1000 === 0 ? 5 : 8)}Z`;
 }
 
 /** A name that is repeated gets the list of its values. Bytes that aren't UTF-8 become `{"base64": …}`. */
@@ -89,4 +94,16 @@ function shownValue(header: HeaderValue): unknown {
   if (header.kind === 'null') return null;
   if (header.kind !== 'raw') return replyValue(header);
   return textOf(header.value) ?? { base64: base64Of(header.value) };
+}
+
+/** The most UTF-8 bytes for one UTF-16 code unit. */
+const UNIT_BYTES_MAX = 3;
+
+export function fits(text: string, bytes: number): boolean {
+  return text.length * UNIT_BYTES_MAX <= bytes || Buffer.byteLength(text) <= bytes;
+}
+
+/** Returns the whole characters that fit in `bytes` of UTF-8. */
+export function startOf(text: string, bytes: number): string {
+  return text.slice(0, new TextEncoder().encodeInto(text, new Uint8Array(bytes)).read);
 }

@@ -5,6 +5,7 @@
  * A record's bytes are views of that buffer. Whoever keeps a few records for long must copy their frames, or the whole
  * page stays in memory.
  */
+import { bufferOf } from '../../../core/record/buffer-of.js';
 import { type FrameFormat, REPLY_FORMATS } from '../../segment/formats.js';
 import type { RecordParts } from '../../segment/record-parts.js';
 import type { PageFrame } from '../../../api/page.js';
@@ -20,7 +21,7 @@ export interface PlainPage extends PageFacts {
   /** The matches that a scan with `countBy` has counted, if any. They are in `matched`, and not in `offsets`. */
   readonly runs?: readonly CountedRun[];
   /** Set for a scan with `lines`: the indexes of the frames that are records. The other frames are printed lines. */
-  readonly unprinted?: readonly number[];
+  readonly unprinted?: readonly number[] | undefined;
 }
 
 interface PageFrames {
@@ -69,6 +70,16 @@ export function recordsOf({ offsets, frames, unevaluated, unprinted }: PlainPage
 /** Returns a record's key, payload and headers as views of its frame, and its exact times. */
 export function partsOf({ format, hasPayload, frame }: DeliveredRecord): RecordParts {
   return REPLY_FORMATS[format].partsOf(frame, hasPayload);
+}
+
+/** Returns a search's `record` frame up to its member `offset`. */
+export function frameHead(topic: string | undefined, partition: number): string {
+  return `{"frame":"record",${topic === undefined ? '' : `"topic":${JSON.stringify(topic)},`}"partition":${partition},`;
+}
+
+/** Returns the whole frame for a record that `describe/selected-frame.ts` has printed. */
+export function printedFrame(record: DeliveredRecord & { partition: number }, topic: string | undefined): string {
+  return frameHead(topic, record.partition) + bufferOf(partsOf(record).payload!).toString();
 }
 
 /** Returns a record's time in microseconds, or 0 if it has none. Beyond 2^53 it is rounded. */

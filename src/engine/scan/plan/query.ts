@@ -58,8 +58,8 @@ export interface ScanQuery {
    */
   readonly countBy?: RowSpec | undefined;
   /**
-   * Replaces matches with the lines that `winnow grep` prints. Only for one filter, `reply: records` and the `plain`
-   * encoding. A page lists as `unprinted` the records that it has in place of lines.
+   * Replaces matches with what `winnow grep` or a search's `select` prints. Only for one filter, `reply: records` and
+   * the `plain` encoding. A page lists as `unprinted` the records that it has in place of lines.
    */
   readonly lines?: LineSpec | undefined;
   /** A missing budget gets its default, and a budget above its cap is lowered to the cap. */

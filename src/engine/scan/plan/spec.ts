@@ -163,13 +163,22 @@ export interface RowSpec {
   readonly each?: readonly RowField[] | undefined;
 }
 
-/** Says what workers do with the matches of `winnow grep` in a file or pipe (`scan/lines/line-printer.ts`). */
+/** Says how workers print the matches of `winnow grep` in a file or pipe (`scan/lines/`), or those of a `select`. */
 export interface LineSpec {
   /** True for the records of an Avro container file. Otherwise they are lines, each of which ends in a line feed. */
   readonly isAvro: boolean;
   readonly times?: LineTimes | undefined;
   /** Without it, matches are counted if the scan has `countBy`, and otherwise delivered. */
   readonly print?: LinePrint | undefined;
+  /** Set for a search with `select`, which prints `print.rows` as its frames (`scan/describe/selected-frame.ts`). */
+  readonly selected?: SelectedForm | undefined;
+}
+
+/** A request's `select`, `max_value_bytes` and `json_as_text`. */
+export interface SelectedForm {
+  readonly names: readonly string[];
+  readonly valueBytesMax: number;
+  readonly isText: boolean;
 }
 
 /** The field with a line's time, and the half-open range of the times that are wanted. */

@@ -10,7 +10,7 @@ import { encodeIggySegment, type IggyRecord } from '../../../support/segment/igg
 import { CAPS, newRunner, WIDE_BOUNDS } from '../../../support/scan/scan-harness.js';
 import type { CodecName } from '../../../../src/core/codecs.js';
 import type { PlainPage } from '../../../../src/engine/scan/pages/plain-page.js';
-import type { RowSpec, ScanSpec } from '../../../../src/engine/scan/plan/spec.js';
+import type { LineSpec, RowSpec, ScanSpec } from '../../../../src/engine/scan/plan/spec.js';
 import {
   join,
   randomTypedAvro,
@@ -52,13 +52,14 @@ export function scan(
   countBy?: RowSpec,
   recordsMax = 4096,
   codec: CodecName = 'auto',
+  lines?: LineSpec,
 ): { spec: ScanSpec; pages: PlainPage[] } {
   const place = { ...locateSegments([segmentOf(payloads)]), source: { stream: 'shop', topic: 'orders' } };
   const filters = [
     { dialect: 'cel', filter_text: where, codec, fault_policy: 'pass', foreign_policy: 'pass' } as const,
   ];
   const plan = planScan({
-    query: { place, filters, countBy, budgets: { count: 7, pages: 0 } },
+    query: { place, filters, countBy, lines, budgets: { count: 7, pages: 0 } },
     partition: planSegments(place.segments!, undefined),
     requestId: 'test',
     arrivedAtMs: 0,
