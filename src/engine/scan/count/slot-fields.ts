@@ -96,7 +96,7 @@ class PayloadField implements FieldReader {
     this.indexed = this.parents.filter((_, depth) => typeof path[depth] === 'number');
     this.readsJson = plainCodecOf(reader) === 'json';
     this.padsTimes = spec.padsTimes;
-    this.storedJson = jsonReader && new MatchJson(program, jsonReader, { isAvro: false, times: { path } }, kernel);
+    this.storedJson = jsonReader && new MatchJson(program, jsonReader, { isAvro: false }, kernel);
   }
 
   encode(writer: ValueWriter): boolean {
@@ -139,7 +139,7 @@ class PayloadField implements FieldReader {
   private asStored({ bytes, frame }: Match): string | undefined {
     const { storedJson } = this;
     if (!this.isPlainJson() || storedJson?.open(bytes, frame, true) !== true) return undefined;
-    return storedJson.findTime()?.replaceAll('\n', '');
+    return storedJson.findValue(this.value)?.replaceAll('\n', '');
   }
 
   private isPlainJson(): boolean {

@@ -149,6 +149,11 @@ export class MatchJson {
     return this.hasFieldSlots ? this.fields.map((field) => this.valueIn(field)) : undefined;
   }
 
+  /** Returns the JSON of any value that has a slot, or undefined if the slots don't say where it is. */
+  findValue(reader: ValueReader): string | undefined {
+    return this.hasSlots ? this.valueIn(reader) : undefined;
+  }
+
   /** True if `copyValue` can be used for the printed fields. */
   get hasFieldSlots(): boolean {
     return this.hasSlots && this.fields.length > 0;

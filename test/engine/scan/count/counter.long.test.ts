@@ -12,6 +12,8 @@ import {
   type RowCounts,
   runBytes,
 } from '../../../../src/engine/scan/pages/plain-page.js';
+import { frameTail } from '../../../../src/engine/scan/describe/selected-frame.js';
+import { linesOf } from '../../../../src/search/values.js';
 import type { RowSpec } from '../../../../src/engine/scan/plan/spec.js';
 import { randomBlock } from '../../../support/random/random-headers.js';
 import { breakJson, randomJson, randomScalar } from '../../../support/random/random-json.js';
@@ -86,7 +88,12 @@ function someKafkaRecord(random: Seeded): Stored {
 }
 
 function someIggyRecord(random: Seeded, offset: number): Stored {
-  return { offset, payload: Buffer.from(random.pick(['{"b":1}', '{"a":1.50}', '{'])), headers: randomBlock(random) };
+  return {
+    offset,
+    timestamp: BigInt(random.below(2 ** 32)),
+    payload: Buffer.from(random.pick(['{"b":1}', '{"a":1.50}', '{'])),
+    headers: randomBlock(random),
+  };
 }
 
 const RECORD_PATHS = ['a', 'headers.a', 'headers["é"]', 'record.key', 'record.partition', 'record.topic'];
@@ -125,6 +132,50 @@ describe('counts equal those of a plain read', () => {
       expect(Object.keys(expected.counts)).not.toEqual([]);
       expect({ list, ...count(payloads, where, rows, random.pick([13, 4096])) }).toEqual({ list, ...expected });
     }
+  });
+});
+
+describe('the selected values that a scan prints', () => {
+  it.each([
+    { name: 'Kafka', make: someKafkaRecord },
+    { name: 'Iggy', make: someIggyRecord },
+  ])('equal those of a plain read, for random records of $name', ({ make }) => {
+    const random = new Seeded(50);
+    for (const names of [['a', 'b.a'], ['payload'], ['a[0]', 'b[]', 'headers.a']]) {
+      const records = Array.from({ length: 200 }, (_, at) => make(random, at));
+      const { fields } = rowsBy(names.join());
+      const selected = { names, valueBytesMax: 400, isText: false };
+      const { spec, pages } = scan(records, 'true');
+      const decoder = new RecordDecoder(runner.compiler, spec.filters[0]!, []);
+      const expected = new Map(
+        pages.flatMap(recordsOf).map((record) => {
+          const found = splitDeliveredRecord(record);
+          const rows = new RecordRows(
+            found,
+            { payload: decoder.readable(found).json, names: {}, key: undefined },
+            false,
+          );
+          return [record.offset, frameTail(found, rows.selected(fields), selected, rows.isUndecoded)];
+        }),
+      );
+      const lines = linesOf({ select: { names, fields }, ...selected, hasRaw: false });
+      const printed = scan(records, 'true', undefined, 4096, 'auto', lines).pages.flatMap((page) =>
+        recordsOf({ ...page, unprinted: undefined }).filter((_, at) => !page.unprinted!.includes(at)),
+      );
+      expect(printed.length).toBeGreaterThan(50);
+      for (const record of printed)
+        expect(String(splitDeliveredRecord(record).payload)).toBe(expected.get(record.offset));
+    }
+  });
+
+  it('leave out a record whose header names a schema', () => {
+    const records = [
+      { value: '{"a":1.0}' },
+      { value: '{"a":1.0}', headers: [['apicurio.value.globalId', 'x']] as const },
+    ];
+    const select = { names: ['a'], fields: rowsBy('a').fields };
+    const lines = linesOf({ select, valueBytesMax: 400, isText: false, hasRaw: false });
+    expect(scan(records, 'true', undefined, 4096, 'auto', lines).pages[0]!.unprinted).toEqual([1]);
   });
 });
 
