@@ -3,6 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
 import { GrepPrinter } from '../../src/cli/search/grep/print.js';
+import { LINE_BYTES_MAX } from '../../src/engine/scan/lines/limits.js';
 import { fuzzSeed } from '../support/fuzz-mode.js';
 import { Seeded } from '../support/random/seeded.js';
 import { newFolder, removeFolders } from '../support/scan/column-store.js';
@@ -107,4 +108,18 @@ it.each(CASES)('%j', async (options, reference) => {
     if (!options.includes('-m')) expect(code).toBe(hasBroken ? 2 : 0);
   }
   expect(printedHere.mock.calls.length).toBeLessThan(500);
+});
+
+it.each([
+  [['-c'], '1\n'],
+  [['--every', '1h'], '1\t2026-01-01T02:00:00Z\n'],
+  [['--select', 'time'], `{"time":${SINCE_MS}}\n`],
+])('%j keeps to the time range after a first line that is too long for workers to print', async (options, expected) => {
+  onTestFinished(() => void vi.restoreAllMocks());
+  const out = capture(process.stdout);
+  const lineOf = (time: number, padding: number) => `${JSON.stringify({ time, pad: 'p'.repeat(padding) })}\n`;
+  const file = join(newFolder(), 'lines');
+  writeFileSync(file, lineOf(START_MS, LINE_BYTES_MAX) + lineOf(START_MS, 300).repeat(8000) + lineOf(SINCE_MS, 0));
+  const { code } = await runHere(['grep', 'true', file, '--color', 'never', ...SINCE, ...options]);
+  expect([code, String(Buffer.concat(out))]).toEqual([0, expected]);
 });

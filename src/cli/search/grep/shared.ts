@@ -1,5 +1,4 @@
 /** What the inputs of one run of `winnow grep` share. */
-import type { Path } from '../../../core/record/path.js';
 import type { SearchQuery } from '../../../search/query.js';
 import type { Adviser } from '../../faults.js';
 import type { CompilingEngine } from '../../local-engine.js';
@@ -25,8 +24,6 @@ export interface GrepRun extends SpanRun {
   readonly remote: RemoteGrep | undefined;
   readonly payloads: Payloads;
   readonly columns: Columns | undefined;
-  /** Where lines have their time, if an option asks for it. */
-  readonly timePath: Path | undefined;
   readonly tally: Tally | undefined;
   readonly printer: GrepPrinter;
   readonly status: GrepStatus;

@@ -6,6 +6,7 @@
  * isn't UTF-8, and a file that is replaced.
  */
 import { bufferOf } from '../../../core/record/buffer-of.js';
+import type { Path } from '../../../core/record/path.js';
 import type { PlainPage } from '../../../engine/scan/pages/plain-page.js';
 import { locateSegments, type ScanQuery } from '../../../engine/scan/plan/query.js';
 import { mayHaveParts } from '../../input/docker.js';
@@ -38,6 +39,8 @@ export interface SpanRun {
   readonly workers: number;
   /** The most records to select from each input. */
   readonly limit: number;
+  /** Where lines have their time, if an option asks for it. */
+  readonly timePath?: Path | undefined;
   /** How long the lines before the first span took. Without it, the first spans have the full size. */
   readonly headMs?: number;
   /** What workers do with the matches of the next span. */
@@ -59,7 +62,8 @@ export async function grepSpans(
   strideBytes = Math.min(CUT_STRIDE_BYTES, Math.ceil(from.position / from.line) * STRIDE_LINES),
 ): Promise<LinePosition> {
   const { engine } = run.search;
-  let onlyCounts = run.options.count === true && run.limit === Infinity && run.work?.().lines === undefined;
+  // A plain count would include the matches outside the time range.
+  let onlyCounts = run.options.count === true && run.limit === Infinity && run.timePath === undefined;
   let place = from;
   if (stop.aborted) return place;
   // Size the first spans for half the measured speed, because at least two of them share the first thread.
