@@ -96,6 +96,10 @@ function someIggyRecord(random: Seeded, offset: number): Stored {
   };
 }
 
+function someLine(random: Seeded): Stored {
+  return { line: `{"a":${randomScalar(random)},"b":[1.0,\t2]}${random.pick(['\n', '\r\n', ' \r\r\n'])}` };
+}
+
 const RECORD_PATHS = ['a', 'headers.a', 'headers["é"]', 'record.key', 'record.partition', 'record.topic'];
 
 describe('counts equal those of a plain read', () => {
@@ -139,6 +143,7 @@ describe('the selected values that a scan prints', () => {
   it.each([
     { name: 'Kafka', make: someKafkaRecord },
     { name: 'Iggy', make: someIggyRecord },
+    { name: 'a file', make: someLine },
   ])('equal those of a plain read, for random records of $name', ({ make }) => {
     const random = new Seeded(50);
     for (const names of [['a', 'b.a'], ['payload'], ['a[0]', 'b[]', 'headers.a']]) {

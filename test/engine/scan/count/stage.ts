@@ -21,8 +21,8 @@ import {
 import type { Seeded } from '../../../support/random/seeded.js';
 
 export type Payload = Uint8Array | string | null;
-/** A payload, or a whole record of Kafka or of Iggy. */
-export type Stored = Payload | KafkaRecordInput | IggyRecord;
+/** A payload, or a whole record of Kafka or of Iggy, or a line of a file. */
+export type Stored = Payload | KafkaRecordInput | IggyRecord | { readonly line: string };
 
 const schemas = [TYPED_AVRO, TYPED_PROTOBUF].map((source, at) => ({ id: at + 1, source, hash: schemaHash(source) }));
 export const runner = newRunner({ schemas });
@@ -39,6 +39,11 @@ export function timeMsAt(offset: number): number | undefined {
 function segmentOf(stored: readonly Stored[]) {
   if (stored.some((one) => one instanceof Object && 'payload' in one))
     return { format: 'iggy', bytes: encodeIggySegment(stored as IggyRecord[]) } as const;
+  if (stored.some((one) => one instanceof Object && 'line' in one))
+    return {
+      format: 'ndjson',
+      bytes: Buffer.from((stored as { line: string }[]).map(({ line }) => line).join('')),
+    } as const;
   const records = stored.map((one, at) => ({
     ...(one instanceof Object && 'value' in one ? one : { key: `k${at % 3}`, value: one as Payload }),
     timestamp: timeMsAt(at) ?? -1,
