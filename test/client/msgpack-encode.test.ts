@@ -6,7 +6,7 @@ import { encodeMsgpack } from '../../src/client/msgpack-encode.js';
 import { wireText } from '../../src/client/wire-text.js';
 import { readMsgpackBody } from '../../src/engine/body/msgpack-body.js';
 
-it('gives the service the same filter text as JSON does', () => {
+it('gives the service the same filter text as JSON does', async () => {
   const { value } = fc.letrec((tie) => ({
     value: fc.oneof(
       { depthSize: 'small' },
@@ -21,7 +21,7 @@ it('gives the service the same filter text as JSON does', () => {
       fc.dictionary(fc.string({ unit: 'binary' }), fc.option(tie('value'), { nil: undefined })),
     ),
   }));
-  fc.assert(
+  await fc.assert(
     fc.property(value, (filter) => {
       expect(readMsgpackBody(encodeMsgpack({ filter })!)).toEqual({ filter: wireText(filter) });
     }),
