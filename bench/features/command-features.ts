@@ -110,7 +110,8 @@ export const COMMAND_FEATURES: readonly Feature[] = [
     counting('Avro', RECORDS, inputs.AVRO_FILE, duckdbCount(LINES)),
     counting('small files', 60_000, inputs.SMALL_FILES),
     countingBy('with few values', 'shipping.city'),
-    countingBy('with many values', 'customer.id'),
+    // With more values, the last release gives approximate counts.
+    countingBy('with many values', 'customer.id', 'customer.id', FEWER_RECORDS),
   ),
   counting('JSON lines', COUNTED_RECORDS, LINES),
   counting('indented JSON', FEWER_RECORDS, inputs.INDENTED),
