@@ -3,7 +3,9 @@
  * contains, and the ranges of numbers or addresses that it is in. A search takes time for the length of the value and for
  * the keys that it finds, and hardly any for the others. It allocates nothing.
  *
- * Invariant: a table never misses a key. For a value without a logical type, it finds none too many and calls it certain.
+ * Invariants:
+ * - A table never misses a key.
+ * - If a table reports a key as certain, and the value has no logical type, then the value really has that key.
  */
 import { randomBytes } from 'node:crypto';
 import { mapInSteps, sortInSteps, type Steps } from '../../../core/steps.js';
@@ -30,7 +32,7 @@ import { OperandTable } from './operand-table.js';
 
 /** Takes the index of each key that a table finds. A key may come more than once. */
 export interface KeySink {
-  /** A number isn't certain to be in a range if it is one of the bounds, because those are rounded, and may be open. */
+  /** `isCertain` is false for a number on a bound of a range. For example, the range of `level < 800` includes 800. */
   found(key: number, isCertain: boolean): void;
 }
 
@@ -88,7 +90,7 @@ const ENDS = 2;
 /** With this many marks for each byte of the keys, a search goes on by chance at most every fourth time. */
 const MARKS_PER_BYTE = 4;
 
-/** A search for a prefix or a suffix may end at every length that a key has, and at the multiples of this one. */
+/** A search for a prefix or a suffix checks whether any key goes on after this many bytes, and wherever a key ends. */
 const MARK_PERIOD = 16;
 
 /** `contains` gives up after so many steps for each byte of the text and of the longest key, as on "aaa…". */

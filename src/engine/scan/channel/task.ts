@@ -63,7 +63,7 @@ export interface BatchProgress {
   readonly found: readonly SharedArrayBuffer[];
   /** The estimated size of the reply so far. */
   readonly replyBytes: number;
-  /** The number of offsets in it. */
+  /** The number of offsets in the reply so far. */
   readonly matched: number;
 }
 
