@@ -127,14 +127,16 @@ async function inConsole(tabs: Tabs, { address, name, topic, written, widen }: A
   const future = dialog.getByRole('button', { name: 'Deliver every future field too' });
   await eventually(async () => {
     if (await isReady()) return;
-    if (written.keep?.includes('*') && (await future.isVisible())) await future.click();
+    // Look for the refusal first. A check may end at any moment, and then shows its refusal and its offers together.
     const isRefused =
       (await dialog.getByRole('alert').first().isVisible()) &&
       (await onward.and(dialog.locator(':disabled')).isVisible());
+    const mayKeepAll = written.keep?.includes('*') && (await future.isVisible());
     const mayConsent = widen && (await consent.isVisible());
-    if (isRefused && !mayConsent) return;
+    if (isRefused && !mayKeepAll && !mayConsent) return;
+    const next = mayKeepAll ? future : mayConsent ? consent : onward;
     // Playwright's own click would wait for a button that the check has just disabled.
-    await (mayConsent ? consent : onward).evaluateAll((all) => all.forEach((one) => one.click()));
+    await next.evaluateAll((all) => all.forEach((one) => one.click()));
     throw new Error(`The dialog has not come to an end: ${await dialog.innerText()}`);
   });
   const refusal = (await isReady()) ? undefined : lastCheck;
