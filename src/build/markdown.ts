@@ -15,9 +15,12 @@ export function codeList(texts: readonly string[]): string {
   return texts.map(code).join(', ');
 }
 
-/** Returns the page with `text` between the comments `<!-- generated -->` and `<!-- end -->`. */
-export function withGenerated(page: string, text: string): string {
-  const place = /(?<=^<!-- generated -->\n)[\s\S]*?(?=^<!-- end -->$)/m;
-  if (!place.test(page)) throw new Error('The page lacks the lines <!-- generated --> and <!-- end -->.');
-  return page.replace(place, () => `\n${text}\n`);
+/** Returns the page with `texts`, in order, between each pair of the lines `<!-- generated -->` and `<!-- end -->`. */
+export function withGenerated(page: string, ...texts: readonly string[]): string {
+  const places = /(?<=^<!-- generated -->\n)[\s\S]*?(?=^<!-- end -->$)/gm;
+  if (page.match(places)?.length !== texts.length) {
+    throw new Error(`The page must have ${texts.length} of each of the lines <!-- generated --> and <!-- end -->.`);
+  }
+  let next = 0;
+  return page.replace(places, () => `\n${texts[next++]!}\n`);
 }

@@ -27,6 +27,13 @@ it('replaces what stands between the two comments, and keeps the rest of the pag
   );
 });
 
+it('fills several places of a page in order, and refuses a page with more places than texts', () => {
+  const place = (text: string): string => `<!-- generated -->\n${text}<!-- end -->\n`;
+  const page = `${place('old\n')}Between\n${place('old\n')}`;
+  expect(withGenerated(page, 'one\n', 'two\n')).toBe(`${place('\none\n\n')}Between\n${place('\ntwo\n\n')}`);
+  expect(() => withGenerated(page, 'one\n')).toThrow('<!-- generated -->');
+});
+
 it('refuses a page that has lost those comments, whose table would go stale unnoticed', () => {
   expect(() => withGenerated('| Flag |\n', 'new')).toThrow('<!-- generated -->');
 });

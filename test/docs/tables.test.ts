@@ -118,7 +118,8 @@ describe('the documentation', () => {
   });
 
   it('lists every reason for a warning, and no other', () => {
-    expect(namesIn(FILTERS, 'Warnings').sort()).toEqual(Object.keys(WARNING_REASONS).sort());
+    const reasons = namesIn('docs/reference/warnings.md', 'Warnings about a filter');
+    expect(reasons.sort()).toEqual(Object.keys(WARNING_REASONS).sort());
   });
 
   describe('on the filter languages', () => {
