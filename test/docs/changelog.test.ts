@@ -1,8 +1,6 @@
-/** Checks the form of the changelog, which docs/internals/release.md describes, and each release's upgrade page. */
-import { readdirSync } from 'node:fs';
-import { join } from 'node:path';
+/** Checks the form of the changelog, which docs/internals/release.md describes, and the upgrade page. */
 import { describe, expect, it } from 'vitest';
-import { read, ROOT } from './pages.js';
+import { read, sectionOf } from './pages.js';
 
 const HEADINGS = ['Security', 'Changed', 'Added', 'Fixed'];
 const AREAS = [
@@ -59,11 +57,12 @@ it("the changelog has a section for the package's version", () => {
   expect(versions).toContain(version);
 });
 
-it('each release after the first has an upgrade page, which the general page lists', () => {
-  const pages = versions.slice(0, -1).map((version) => `${version}.md`);
-  expect(readdirSync(join(ROOT, 'docs/operating/upgrades'))).toEqual(expect.arrayContaining(pages));
-  const general = read('docs/operating/upgrade.md');
-  expect(pages.filter((page) => !general.includes(`](upgrades/${page})`))).toEqual([]);
+it('the upgrade page leads from the last release, and has rows for each older upgrade', () => {
+  const page = 'docs/operating/upgrade.md';
+  const [last, ...older] = sections.slice(1).map(({ title }) => title.split(' ')[0]!);
+  expect(read(page)).toContain(`leads from ${last} to`);
+  const rows = sectionOf(page, 'Older releases');
+  expect([last, ...older].slice(0, -1).filter((version) => !rows.includes(`\n| ${version} |`))).toEqual([]);
 });
 
 describe.each(sections)('the section $title of the changelog', ({ body }) => {
@@ -88,7 +87,7 @@ describe.each(sections)('the section $title of the changelog', ({ body }) => {
     const warnings = parts.flatMap(({ heading, lines }) =>
       lines.filter((line) => heading === 'Security' || /^- \w+: \*\*/.test(line)),
     );
-    const link = /\[What to check\]\(docs\/operating\/upgrades\/[\d.]+\.md#[\w-]+\)$/;
+    const link = /\[What to check\]\(docs\/operating\/upgrade\.md#[\w-]+\)$/;
     expect(warnings.filter((line) => !link.test(line))).toEqual([]);
   });
 });
