@@ -12,6 +12,7 @@ import {
   LIST_PAGE_MAX,
 } from '../core/limits/catalog-limits.js';
 import { JSON_SCHEMA_MEMBERS } from './filter-options.js';
+import { PAUSE_REASONS } from './pause-reasons.js';
 import { PROBLEM_MEMBERS } from './problem.js';
 import { anyObjectOf, CLOSED, Uint53, words } from './primitives.js';
 import { FILTER_MEMBERS, SCHEMA_MEMBERS } from './scan-request.js';
@@ -228,8 +229,6 @@ export const VIEW_PROPERTY_MEMBERS = {
 } as const;
 
 export type ViewProperties = Readonly<Type.Static<Type.TObject<typeof VIEW_PROPERTY_MEMBERS>>>;
-
-export const PAUSE_REASONS = ['restore', 'tenant_removed'] as const;
 
 export const ViewObjectSchema = Type.Object({
   ...VIEW_NAME_MEMBERS,

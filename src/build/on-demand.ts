@@ -9,12 +9,19 @@ import { COMPILED } from './paths.js';
 
 /** Our own files, by their names in the bundle. */
 export const ON_DEMAND_FILES: Readonly<Record<string, string>> = {
+  apicurio: 'src/connectors/registry/apicurio.js',
   brokers: 'src/connectors/open-remote-log.js',
   'client-file': 'src/config/client-file/client-file.js',
+  'compare-definitions': 'src/views/tasks/compare/compare-definitions.js',
+  'compare-sample': 'src/views/tasks/drift/compare-sample.js',
   'fetch-filter': 'src/views/proxy/passes/fetch-filter.js',
+  'filter-fields': 'src/views/tasks/drift/filter-fields.js',
   rewriter: 'src/engine/rewrite/record-rewriter.js',
   'saved-members': 'src/api/saved-members.js',
+  'schema-registry': 'src/connectors/registry/schema-registry.js',
+  search: 'src/search/search.js',
   'table-rewriter': 'src/engine/rewrite/table/table-rewriter.js',
+  trial: 'src/views/tasks/trial/trial.js',
 };
 
 const BUILT_INS = ['node:child_process', 'node:fs/promises', 'node:net', 'node:tls', 'node:zlib'];

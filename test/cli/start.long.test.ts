@@ -15,7 +15,8 @@ const cwd = newFolder();
 writeFileSync(join(cwd, 'few.ndjson'), '{"a":1}\n{"a":2}\n');
 writeFileSync(
   join(cwd, 'watch.cjs'),
-  `let workers = 0, compilers;
+  `let workers = 0, compilers, localeCalls = 0;
+  Number.prototype.toLocaleString = function () { localeCalls++; return String(this); };
   process.on('worker', () => workers++);
   const write = process.stdout.write.bind(process.stdout);
   process.stdout.write = (...given) => {
@@ -26,7 +27,7 @@ writeFileSync(
     return write(...given);
   };
   if (require('node:worker_threads').isMainThread) process.on('exit', () => {
-    console.error(JSON.stringify({ workers, compilers, loaded: [Object.keys(require.cache), process.moduleLoadList].join() }));
+    console.error(JSON.stringify({ workers, compilers, localeCalls, loaded: [Object.keys(require.cache), process.moduleLoadList].join() }));
   });`,
 );
 
@@ -48,6 +49,12 @@ it('searches a few lines on its own thread, which makes no code out of strings',
   expect(run).toMatchObject({ ...FOUND, workers: 0, compilers: 0 });
   expect(run.loaded).toMatch(/dialects\.cjs.*task-runner/);
   expect(run.loaded).not.toMatch(/piscina|NativeModule tls|(brokers|fetch-filter|rewriter|saved-members)\.cjs/);
+});
+
+it("loads no locale data, no schemas of the API and no code of topics or views for a file's lines", async () => {
+  const run = await watch(GREP, UNCACHED);
+  expect(run).toMatchObject({ ...FOUND, localeCalls: 0 });
+  expect(run.loaded).not.toMatch(/scan-request\.cjs|\/(search|schema-registry|trial|compare-sample)\.cjs/);
 });
 
 it.each(['--version', '--help'])('loads no engine for %s', async (flag) => {

@@ -69,7 +69,9 @@ export function recogniseIggy({ bytes: sample, length }: SegmentHead): IggyLayou
   const { layout, evidence } = findLikeliestLayout(view, sample, 0, length);
   if (evidence >= LIKELY) return layout;
   // The first record is damaged, or a crash left a part of one: look for a whole one after it.
-  for (let at = 1; at < sample.length; at += 1) {
+  // PERF: the highest byte of a record's time is zero, so text needn't be searched.
+  const searchEnd = sample.includes(0) ? sample.length : 0;
+  for (let at = 1; at < searchEnd; at += 1) {
     if (!hasTimeNear(view, at)) continue;
     const behind = findLikeliestLayout(view, sample, at, length - at);
     if (behind.evidence === CERTAIN) return behind.layout;

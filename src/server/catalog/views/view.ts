@@ -3,7 +3,8 @@
  * (its *base*) and a filter. The broker has an empty topic with the view's name. The view's filter is stored like a
  * consumer group's, as the *binding* of a group without a name (`core/view-key.ts`).
  */
-import type { Binding, PAUSE_REASONS, ViewProperties } from '../../../api/catalog.js';
+import type { Binding, ViewProperties } from '../../../api/catalog.js';
+import type { PAUSE_REASONS } from '../../../api/pause-reasons.js';
 import type { HistoryEntry, OffsetSnapshot, RewindNote } from '../../../api/view-history.js';
 
 export const VIEW_STATES = ['active', 'paused', 'deleted'] as const;

@@ -1,6 +1,6 @@
 /** Reads views, and indexes them for the Kafka listener (docs/contract/catalog.md §9). */
 import { refuse } from '../../../core/error-codes.js';
-import { PAUSE_REASONS } from '../../../api/catalog.js';
+import { PAUSE_REASONS } from '../../../api/pause-reasons.js';
 import type { StreamTopics } from '../catalog.js';
 import { GROUP_COLUMNS } from '../db/columns.js';
 import type { Sql, SqlRow } from '../db/database.js';
