@@ -57,7 +57,7 @@ async function unpackedBy(
   }
   let text = '';
   try {
-    for await (const part of unpack(inSteps(whole()), openSteps)) text += part.toString('latin1');
+    for await (const part of unpack(inSteps(whole()), undefined, openSteps)) text += part.toString('latin1');
     return { text };
   } catch (thrown) {
     return { text, trouble: troubleText(thrown) };

@@ -1,11 +1,13 @@
 /** Inputs are read through buffers that are used again, but never while something still reads them. */
+import { gzipSync, zstdCompressSync } from 'node:zlib';
 import { expect, it } from 'vitest';
 import { SHARED_BUFFERS_MAX } from '../../src/cli/input/buffer-pool.js';
 import type { ByteChunks } from '../../src/cli/input/bytes.js';
 import { gathered, inFullChunks } from '../../src/cli/input/gather.js';
-import { CHUNK_BYTES } from '../../src/cli/input/limits.js';
+import { CHUNK_BYTES, STEP_BYTES } from '../../src/cli/input/limits.js';
 import { type LineChunk, lineChunks } from '../../src/cli/input/lines.js';
 import { chunksOf, type InputOptions } from '../../src/cli/input/open.js';
+import { unpackedAs } from '../../src/cli/input/unpack.js';
 
 /** Yields all parts in one buffer, and wipes each as soon as the next is asked for. */
 async function* overwriting(bytes: Buffer, size: number): ByteChunks {
@@ -54,7 +56,9 @@ it.each(Object.entries(FORMS))('reads %s from a source that overwrites its parts
   }
 });
 
-it.each([gathered, inFullChunks])('%o leaves a part alone while its consumer is busy', async (gather) => {
+const GATHERS = Object.entries({ gathered, inFullChunks: (source: ByteChunks) => inFullChunks(() => source) });
+
+it.each(GATHERS)('%s leaves a part alone while its consumer is busy', async (_, gather) => {
   const bytes = Buffer.alloc(3 * CHUNK_BYTES + 5, 'a pattern of 23 letters');
   let at = 0;
   for await (const part of gather(overwriting(bytes, 100_000))) {
@@ -62,6 +66,42 @@ it.each([gathered, inFullChunks])('%o leaves a part alone while its consumer is 
     expect(part.equals(bytes.subarray(at, (at += part.length)))).toBe(true);
   }
   expect(at).toBe(bytes.length);
+});
+
+/** Numbered lines. If they are longer than a step, the start of a cut line doesn't fit before the gathered bytes. */
+function numberedLines(lineBytes: number): Buffer {
+  const length = Math.ceil((2.5 * CHUNK_BYTES) / lineBytes);
+  return Buffer.from(Array.from({ length }, (_, n) => `${n} `.padEnd(lineBytes, `${n} `)).join('\n'));
+}
+
+async function expectKeptChunks(source: ByteChunks, text: Buffer): Promise<void> {
+  const chunks = await Array.fromAsync(lineChunks(source, 0, true));
+  expect(Buffer.concat(chunks.map(({ bytes }) => bytes)).equals(text)).toBe(true);
+  for (const chunk of chunks) chunk.release();
+}
+
+it.each(GATHERS)('%s overwrites no chunk that was made of its parts, until that is released', async (_, gather) => {
+  for (const text of [1000, 3 * STEP_BYTES].map(numberedLines))
+    await expectKeptChunks(gather(overwriting(text, 100_000)), text);
+});
+
+it.each([
+  ['gzip', (text: Buffer) => gzipSync(text, { level: 1 })],
+  ['zstd', zstdCompressSync],
+] as const)('unpacks %s straight into chunks that last until they are released', async (compression, pack) => {
+  const text = numberedLines(1000);
+  await expectKeptChunks(
+    inFullChunks((spaceFor) => unpackedAs(compression, overwriting(pack(text), 1000), spaceFor)),
+    text,
+  );
+});
+
+it.each(GATHERS)('%s gives its shared buffers back if its consumer stops early', async (_, gather) => {
+  for (let turn = 0; turn <= SHARED_BUFFERS_MAX; turn++) {
+    const parts = gather(overwriting(Buffer.from(LINES.repeat(50)), 16));
+    expect((await parts.next()).value!.buffer).toBeInstanceOf(SharedArrayBuffer);
+    await parts.return();
+  }
 });
 
 it('reads all chunks into one shared buffer if each is released in time', async () => {

@@ -45,9 +45,12 @@ export const SHARED_BUFFERS_MAX = 2 * SCAN_THREADS_MAX + FILES_AHEAD;
 const freeShared: SharedArrayBuffer[] = [];
 let sharedCount = 0;
 
+/** The buffers of `takeToGather` that are held, and whose bytes haven't become a chunk yet. */
+const gathering = new WeakMap<ArrayBufferLike, SharedBuffer>();
+
 /** Memory that workers read without a copy. It is used again once everyone who holds it has released it. */
 export class SharedBuffer {
-  readonly bytes: Buffer;
+  bytes: Buffer;
   private readonly memory: SharedArrayBuffer;
   private holders = 0;
 
@@ -57,7 +60,7 @@ export class SharedBuffer {
   }
 
   /** Returns undefined if `length` is too large, or if all buffers are in use. */
-  static take(length: number): SharedBuffer | undefined {
+  private static take(length: number): SharedBuffer | undefined {
     if (length > SHARED_BYTES) return undefined;
     if (freeShared.length === 0 && sharedCount < SHARED_BUFFERS_MAX) {
       freeShared.push(new SharedArrayBuffer(SHARED_BYTES));
@@ -65,6 +68,38 @@ export class SharedBuffer {
     }
     const memory = freeShared.pop();
     return memory && new SharedBuffer(memory, length);
+  }
+
+  /** Takes a buffer of `CHUNK_BYTES`, with space before it for the start of a line, so that `join` needn't copy it. */
+  static takeToGather(): SharedBuffer | undefined {
+    const shared = SharedBuffer.take(SHARED_BYTES);
+    if (shared === undefined) return undefined;
+    shared.bytes = shared.bytes.subarray(STEP_BYTES);
+    gathering.set(shared.memory, shared);
+    return shared;
+  }
+
+  /**
+   * Returns a buffer with the bytes of all `parts`, or undefined as `take` does. If the last part begins a buffer of
+   * `takeToGather`, it stays where it is, and the other parts are copied in front of it.
+   */
+  static join(parts: readonly Buffer[]): SharedBuffer | undefined {
+    const length = parts.reduce((sum, part) => sum + part.length, 0);
+    const last = parts.at(-1)!;
+    const start = STEP_BYTES - (length - last.length);
+    const gathered = last.byteOffset === STEP_BYTES && start >= 0 ? gathering.get(last.buffer) : undefined;
+    if (gathered !== undefined) {
+      gathering.delete(gathered.memory);
+      gathered.bytes = Buffer.from(gathered.memory, start, length);
+    }
+    const shared = gathered ?? SharedBuffer.take(length);
+    if (shared === undefined) return undefined;
+    let at = 0;
+    for (const part of gathered === undefined ? parts : parts.slice(0, -1)) {
+      copyBytes(part, shared.bytes, at);
+      at += part.length;
+    }
+    return shared;
   }
 
   /** Returns the function that releases this hold. Only its first call counts. */
@@ -75,15 +110,23 @@ export class SharedBuffer {
       if (!isHeld) return;
       isHeld = false;
       this.holders -= 1;
-      if (this.holders === 0) freeShared.push(this.memory);
+      if (this.holders > 0) return;
+      gathering.delete(this.memory);
+      freeShared.push(this.memory);
     };
   }
 }
 
 /** Copies the bytes of a chunk, into shared memory if some is free. Returns the copy, and the chunk's `release`. */
 export function copyForChunk(bytes: Buffer): [copy: Buffer, release: () => void] {
-  const shared = SharedBuffer.take(bytes.length);
-  if (shared === undefined) return [Buffer.from(bytes), () => {}];
-  copyBytes(bytes, shared.bytes, 0);
-  return [shared.bytes, shared.hold()];
+  const shared = SharedBuffer.join([bytes]);
+  return shared === undefined ? [Buffer.from(bytes), () => {}] : [shared.bytes, shared.hold()];
+}
+
+/** Takes a buffer of `CHUNK_BYTES`, in shared memory if some is free. Returns it, and the function that gives it back. */
+export function takeGatherBuffer(): [buffer: Buffer, giveBack: () => void] {
+  const shared = SharedBuffer.takeToGather();
+  if (shared !== undefined) return [shared.bytes, shared.hold()];
+  const buffer = CHUNK_BUFFERS.take();
+  return [buffer, () => CHUNK_BUFFERS.giveBack(buffer)];
 }

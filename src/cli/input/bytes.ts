@@ -15,6 +15,9 @@ import { CHUNK_BYTES, STEP_BYTES } from './limits.js';
  */
 export type ByteChunks = AsyncGenerator<Buffer, void, void>;
 
+/** Returns the memory to which a producer writes its next part. `length` is at most `STEP_BYTES`. */
+export type OutputSpace = (length: number) => Buffer;
+
 /** Reads to the end; `-` is standard input. `signal` ends a read that waits. */
 export async function* bytesOf(path: string, signal: AbortSignal): ByteChunks {
   if (path !== '-') yield* addAbortSignal(signal, await streamOf(path));

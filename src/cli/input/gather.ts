@@ -3,54 +3,74 @@
  * The parts are copied into buffers that are used again. Whatever arrived before an error is handed on before it is thrown.
  */
 import { setTimeout } from 'node:timers/promises';
-import { CHUNK_BUFFERS } from './buffer-pool.js';
-import type { ByteChunks } from './bytes.js';
-import { CHUNK_BYTES, GATHER_MS } from './limits.js';
+import { copyBytes } from '../../core/copy-bytes.js';
+import { takeGatherBuffer } from './buffer-pool.js';
+import type { ByteChunks, OutputSpace } from './bytes.js';
+import { CHUNK_BYTES, GATHER_MS, STEP_BYTES } from './limits.js';
 
-/** The bytes that have arrived and were not handed on yet. It has no buffer while there are none. */
+/** The bytes that have arrived and were not handed on yet. It takes a buffer only once it needs one. */
 class Arrived {
   length = 0;
-  private buffer: Buffer | undefined;
+  private taken: ReturnType<typeof takeGatherBuffer> | undefined;
 
-  get isFull(): boolean {
-    return this.length === CHUNK_BYTES;
+  get freeBytes(): number {
+    return CHUNK_BYTES - this.length;
   }
 
-  /** Copies as much of `bytes` as fits, and returns the rest. */
+  /** Returns the memory for the next bytes. */
+  space(length: number): Buffer {
+    const [buffer] = (this.taken ??= takeGatherBuffer());
+    return buffer.subarray(this.length, this.length + length);
+  }
+
+  /** Adds as much of `bytes` as fits, and returns the rest. Bytes that were written to `space` aren't copied. */
   add(bytes: Buffer): Buffer {
-    const copied = bytes.copy((this.buffer ??= CHUNK_BUFFERS.take()), this.length);
-    this.length += copied;
-    return bytes.subarray(copied);
+    const space = this.space(bytes.length);
+    if (space.buffer !== bytes.buffer || space.byteOffset !== bytes.byteOffset)
+      copyBytes(bytes.subarray(0, space.length), space, 0);
+    this.length += space.length;
+    return bytes.subarray(space.length);
   }
 
   /** Yields the bytes, if there are any. Bytes that are added meanwhile go into another buffer. */
   *handOn(): Generator<Buffer, void, void> {
-    const { buffer, length } = this;
-    if (buffer === undefined) return;
-    [this.buffer, this.length] = [undefined, 0];
+    const { taken, length } = this;
+    if (taken === undefined || length === 0) return;
+    const [buffer, giveBack] = taken;
+    [this.taken, this.length] = [undefined, 0];
     try {
       yield buffer.subarray(0, length);
     } finally {
-      CHUNK_BUFFERS.giveBack(buffer);
+      giveBack();
     }
+  }
+
+  /** Drops the bytes that were not handed on. Nothing may be added afterwards. */
+  close(): void {
+    this.taken?.[1]();
   }
 }
 
-/** For a source that never waits for a writer, such as a compressed file. Only the last part isn't full. */
-export async function* inFullChunks(source: ByteChunks): ByteChunks {
+/**
+ * For a source that never waits for a writer, such as a compressed file. All parts but the last are nearly full.
+ * To save a copy, the source may write each of its parts to the space that it is offered.
+ */
+export async function* inFullChunks(open: (spaceFor: OutputSpace) => ByteChunks): ByteChunks {
   const arrived = new Arrived();
   try {
-    for await (let bytes of source) {
+    for await (let bytes of open((length) => arrived.space(length))) {
       while (bytes.length > 0) {
         bytes = arrived.add(bytes);
-        if (arrived.isFull) yield* arrived.handOn();
+        if (arrived.freeBytes < STEP_BYTES) yield* arrived.handOn();
       }
     }
+    yield* arrived.handOn();
   } catch (thrown) {
     yield* arrived.handOn();
     throw thrown;
+  } finally {
+    arrived.close();
   }
-  yield* arrived.handOn();
 }
 
 /** Reads ahead while the consumer is busy, and yields all that has arrived at once. It pauses after a small part. */
@@ -65,7 +85,7 @@ export async function* gathered(source: ByteChunks): ByteChunks {
     try {
       for await (let bytes of source) {
         while (bytes.length > 0 && !state.isClosed) {
-          if (arrived.isFull) {
+          if (arrived.freeBytes === 0) {
             await woken();
           } else {
             bytes = arrived.add(bytes);
@@ -95,6 +115,7 @@ export async function* gathered(source: ByteChunks): ByteChunks {
     }
   } finally {
     state.isClosed = true;
+    arrived.close();
     wake?.();
   }
   if (failures.length > 0) throw failures[0];

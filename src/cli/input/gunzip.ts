@@ -7,7 +7,7 @@
 import { createGunzip } from 'node:zlib';
 import { refuse } from '../../core/error-codes.js';
 import { openGunzipSteps } from '../../engine/segment/kafka/gzip.js';
-import type { ByteChunks } from './bytes.js';
+import type { ByteChunks, OutputSpace } from './bytes.js';
 import { DirectInflater, type Inflater, StreamInflater } from './inflater.js';
 import { STEP_BYTES } from './limits.js';
 
@@ -15,12 +15,16 @@ import { STEP_BYTES } from './limits.js';
 const GZIP_STEP_BYTES = STEP_BYTES / 8;
 
 /** Refuses a stream that is cut off or damaged. `openSteps` is given only by tests. */
-export async function* gunzip(source: ByteChunks, openSteps: typeof openGunzipSteps = openGunzipSteps): ByteChunks {
+export async function* gunzip(
+  source: ByteChunks,
+  spaceFor?: OutputSpace,
+  openSteps: typeof openGunzipSteps = openGunzipSteps,
+): ByteChunks {
   const steps = openSteps();
   const inflater: Inflater =
     steps === undefined
       ? new StreamInflater(createGunzip({ chunkSize: STEP_BYTES }))
-      : new DirectInflater(steps, { fillsBuffer: true });
+      : new DirectInflater(steps, { fillsBuffer: true, spaceFor });
   async function* step(bytes?: Buffer): ByteChunks {
     yield* inflater.step(bytes);
     const { failure } = inflater;

@@ -1,5 +1,5 @@
 /**
- * Runs a decompressor of `node:zlib` step by step, into one buffer that is used again. If the self-test of
+ * Runs a decompressor of `node:zlib` step by step, into buffers that are used again. If the self-test of
  * `zlib-handle.ts` fails, Node's public stream does the work, with new buffers.
  *
  * A call that meets damage loses its output. So the bytes that are handed on before the damage depend on the input and
@@ -9,7 +9,8 @@ import type { Transform } from 'node:stream';
 import { constants, type Zlib } from 'node:zlib';
 import type { ZlibSteps } from '../../engine/segment/kafka/zlib-handle.js';
 import { STEP_BUFFERS } from './buffer-pool.js';
-import type { ByteChunks } from './bytes.js';
+import type { ByteChunks, OutputSpace } from './bytes.js';
+import { STEP_BYTES } from './limits.js';
 
 export interface Inflater {
   /** The input that zlib has taken so far. */
@@ -20,16 +21,23 @@ export interface Inflater {
   close(): void;
 }
 
+interface DirectOptions {
+  /** If true, the space for output shrinks until `STEP_BYTES` are filled, as it does in Node's stream. */
+  readonly fillsBuffer: boolean;
+  /** By default, each output overwrites the one before. */
+  readonly spaceFor: OutputSpace | undefined;
+}
+
 export class DirectInflater implements Inflater {
   bytesRead = 0;
   private readonly steps: ZlibSteps;
-  private readonly buffer = STEP_BUFFERS.take();
   private readonly fillsBuffer: boolean;
-  /** Where the next output goes. */
-  private at = 0;
+  private readonly spaceFor: OutputSpace;
+  private ownBuffer: Buffer | undefined;
+  private filledBytes = 0;
 
-  /** With `fillsBuffer`, it fills the buffer to the end before it starts again, as Node's stream does. */
-  constructor(steps: ZlibSteps, { fillsBuffer }: { readonly fillsBuffer: boolean }) {
+  constructor(steps: ZlibSteps, { fillsBuffer, spaceFor }: DirectOptions) {
+    this.spaceFor = spaceFor ?? ((length) => (this.ownBuffer ??= STEP_BUFFERS.take()).subarray(0, length));
     this.steps = steps;
     this.fillsBuffer = fillsBuffer;
   }
@@ -41,11 +49,11 @@ export class DirectInflater implements Inflater {
   *step(bytes?: Buffer): Generator<Buffer> {
     const flush = bytes === undefined ? constants.Z_FINISH : constants.Z_NO_FLUSH;
     for (let rest = bytes ?? Buffer.alloc(0); ;) {
-      const space = this.buffer.subarray(this.at);
+      const space = this.spaceFor(STEP_BYTES - this.filledBytes);
       const [read, written] = this.steps.write(flush, rest, space);
       rest = rest.subarray(read);
       this.bytesRead += read;
-      if (this.fillsBuffer) this.at = (this.at + written) % this.buffer.length;
+      if (this.fillsBuffer) this.filledBytes = (this.filledBytes + written) % STEP_BYTES;
       if (written > 0) yield space.subarray(0, written);
       if (written < space.length) return;
     }
@@ -53,7 +61,7 @@ export class DirectInflater implements Inflater {
 
   close(): void {
     this.steps.close();
-    STEP_BUFFERS.giveBack(this.buffer);
+    if (this.ownBuffer !== undefined) STEP_BUFFERS.giveBack(this.ownBuffer);
   }
 }
 

@@ -3,6 +3,7 @@
  *
  * All inputs share one instance of the kernel, which no scan uses. So no other input may run between `load` and `cut`.
  */
+import { copyBytes } from '../../core/copy-bytes.js';
 import { Kernel } from '../../core/kernel.js';
 import { loadModules } from '../../server/pool/modules.js';
 
@@ -45,7 +46,7 @@ export class JsonCutter {
 
   load(text: Uint8Array): void {
     this.length = Math.min(text.length, this.textBytesMax);
-    this.kernel.readBuffer.set(text.subarray(0, this.length));
+    copyBytes(text.subarray(0, this.length), this.kernel.readBuffer, 0);
   }
 
   /** `start` is the position of an opening bracket in the text. Returns the value's end, or 0 if it is declined. */

@@ -4,7 +4,6 @@
  * Invariant: records, offsets and line numbers don't depend on how the bytes arrive. So a byte order mark is dropped at
  * the start of any line, where `cat` leaves it, and not only where a chunk happens to begin.
  */
-import { copyBytes } from '../../core/copy-bytes.js';
 import { refuse } from '../../core/error-codes.js';
 import { FRAME_BYTES_MAX } from '../../core/limits/limits.js';
 import { locateSegments } from '../../engine/scan/plan/query.js';
@@ -132,13 +131,8 @@ export async function* lineChunks(
   let open: Buffer[] = [];
   let openBytes = 0;
   function* chunksOf(parts: readonly Buffer[]): Generator<LineChunk> {
-    const shared = SharedBuffer.take(parts.reduce((sum, { length }) => sum + length, 0));
+    const shared = SharedBuffer.join(parts);
     if (shared === undefined) return yield* chunksIn(Buffer.concat(parts));
-    let at = 0;
-    for (const part of parts) {
-      copyBytes(part, shared.bytes, at);
-      at += part.length;
-    }
     // Byte order marks cut a buffer into several chunks, and the first may be released before the second is made.
     const release = shared.hold();
     try {
@@ -156,17 +150,8 @@ export async function* lineChunks(
       if (hasMark(bytes, 0)) bytes = bytes.subarray(MARK_BYTES);
       const lines: number[] = [];
       const starts: number[] = [];
-      let at = 0;
-      for (; at < bytes.length && !hasMark(bytes, at); line += 1) {
-        let text = at;
-        while (bytes[text] === 0x20 || bytes[text] === 0x09 || bytes[text] === 0x0d) text += 1;
-        const end = lineEnd(bytes, text);
-        if (text < end) {
-          starts.push(at);
-          lines.push(line);
-        }
-        at = end + 1;
-      }
+      const [at, nextLine] = findLines(bytes, line, lines, starts);
+      line = nextLine;
       const chunk = new LineChunk(bytes.subarray(0, at), offset, lines, starts);
       bytes = bytes.subarray(at);
       chunk.next = { position: position - bytes.length, line };
@@ -188,6 +173,25 @@ export async function* lineChunks(
   }
   const last = Buffer.concat(open);
   if (isSealed || isWholeObject(last.subarray(hasMark(last, 0) ? MARK_BYTES : 0))) yield* chunksOf([last]);
+}
+
+/**
+ * Appends the number and the start of each line that isn't blank, up to a byte order mark. Returns the position and the
+ * number of the line at which it has stopped. PERF: V8 takes much longer to optimise this loop inside a generator.
+ */
+function findLines(bytes: Buffer, line: number, lines: number[], starts: number[]): [at: number, line: number] {
+  let at = 0;
+  for (; at < bytes.length && !hasMark(bytes, at); line += 1) {
+    let text = at;
+    while (bytes[text] === 0x20 || bytes[text] === 0x09 || bytes[text] === 0x0d) text += 1;
+    const end = lineEnd(bytes, text);
+    if (text < end) {
+      starts.push(at);
+      lines.push(line);
+    }
+    at = end + 1;
+  }
+  return [at, line];
 }
 
 /** `head` is the start of the record, if that may be a document with records inside. */

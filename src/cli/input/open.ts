@@ -106,7 +106,9 @@ export async function readInput(
     return;
   }
   const descriptor = openSync(path, 'r');
-  const bytes = inFullChunks(unpackedAs(wrapping, tracked(stepsOfFile(descriptor, signal), reach)));
+  const bytes = inFullChunks((spaceFor) =>
+    unpackedAs(wrapping, tracked(stepsOfFile(descriptor, signal), reach), spaceFor),
+  );
   return readStream(bytes, (full) => full, options, reader).finally(() => closeSync(descriptor));
 }
 

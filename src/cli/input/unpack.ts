@@ -1,5 +1,5 @@
 /** Unpacks gzip and zstd streams, which it knows by their first bytes. One that is cut off or damaged is refused. */
-import { type ByteChunks, peek } from './bytes.js';
+import { type ByteChunks, type OutputSpace, peek } from './bytes.js';
 import { gunzip } from './gunzip.js';
 import { MAGIC_BYTES, wrappingOf } from './segment-format.js';
 
@@ -10,6 +10,11 @@ export async function* unpacked(source: ByteChunks): ByteChunks {
   yield* compression === 'gzip' || compression === 'zstd' ? unpackedAs(compression, all) : all;
 }
 
-export async function* unpackedAs(compression: 'gzip' | 'zstd', source: ByteChunks): ByteChunks {
-  yield* compression === 'gzip' ? gunzip(source) : (await import('./zstd.js')).unzstd(source);
+export async function* unpackedAs(
+  compression: 'gzip' | 'zstd',
+  source: ByteChunks,
+  spaceFor?: OutputSpace,
+): ByteChunks {
+  const unpack = compression === 'gzip' ? gunzip : (await import('./zstd.js')).unzstd;
+  yield* unpack(source, spaceFor);
 }

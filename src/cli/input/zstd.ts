@@ -9,7 +9,7 @@ import { createZstdDecompress } from 'node:zlib';
 import { refuse } from '../../core/error-codes.js';
 import { openUnzstdSteps } from '../../engine/segment/kafka/zstd.js';
 import { frameFields } from '../../engine/segment/kafka/zstd-frame.js';
-import type { ByteChunks } from './bytes.js';
+import type { ByteChunks, OutputSpace } from './bytes.js';
 import { DirectInflater, type Inflater, StreamInflater } from './inflater.js';
 import { STEP_BYTES } from './limits.js';
 
@@ -23,12 +23,16 @@ const ERRORS: Readonly<Record<string, string>> = {
 const STREAM_STEP_BYTES = 1024;
 
 /** Refuses a stream that is cut off or damaged. `openSteps` is given only by tests. */
-export async function* unzstd(source: ByteChunks, openSteps: typeof openUnzstdSteps = openUnzstdSteps): ByteChunks {
+export async function* unzstd(
+  source: ByteChunks,
+  spaceFor?: OutputSpace,
+  openSteps: typeof openUnzstdSteps = openUnzstdSteps,
+): ByteChunks {
   const steps = openSteps();
   const inflater: Inflater =
     steps === undefined
       ? new StreamInflater(createZstdDecompress())
-      : new DirectInflater(steps, { fillsBuffer: false });
+      : new DirectInflater(steps, { fillsBuffer: false, spaceFor });
   const stepBytes = steps === undefined ? STREAM_STEP_BYTES : STEP_BYTES;
   const frames = new FrameEnds();
   try {
