@@ -83,7 +83,7 @@ interface SearchOptions {
    * keep up with what was examined.
    */
   countBy: { readonly rows: RowSpec; readonly isUnordered?: boolean; take(run: CountedRun): void };
-  /** Workers print the frames of `select`. Any match may still arrive as a record, and in a view all do. */
+  /** Workers print the frames of `select`, or grep's lines. Any match may still arrive as a record, and in a view all do. */
   lines: LineSpec;
   wantsHistogram: boolean;
   /** Judges only each key's latest record in its topic, within the range. The budgets don't cover finding those. */

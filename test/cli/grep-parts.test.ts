@@ -1,7 +1,7 @@
 /** The parts of `winnow grep` that need no process: paths, tables, counts, times and the line on a terminal. */
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { Columns } from '../../src/cli/search/grep/columns.js';
-import { csvLine } from '../../src/engine/scan/lines/row-line.js';
+import { csvLine } from '../../src/engine/scan/lines/format-line.js';
 import { timeAdvice, timeUsAt } from '../../src/cli/search/grep/line-times.js';
 import { isQuick, parseGrepQuery, textOffer } from '../../src/cli/search/grep/question.js';
 import { GrepStatus } from '../../src/cli/search/grep/status.js';

@@ -1,10 +1,12 @@
-/** `winnow grep` prints for random irregular lines what a plain reference prints, and leaves most of that to workers. */
-import { writeFileSync } from 'node:fs';
+/** `winnow grep` prints for random irregular records what a plain reference prints, and leaves most of that to workers. */
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
 import { GrepPrinter } from '../../src/cli/search/grep/print.js';
+import { Payloads } from '../../src/cli/search/payloads.js';
 import { LINE_BYTES_MAX } from '../../src/engine/scan/lines/limits.js';
 import { fuzzSeed } from '../support/fuzz-mode.js';
+import { kafkaBatch } from '../support/kafka/kafka-writer.js';
 import { Seeded } from '../support/random/seeded.js';
 import { newFolder, removeFolders } from '../support/scan/column-store.js';
 import { runHere } from './run-here.js';
@@ -99,7 +101,7 @@ const FILES = [randomRecords(1000, ''), randomRecords(2500, 'p'.repeat(2000))];
 it.each(CASES)('%j', async (options, reference) => {
   onTestFinished(() => void vi.restoreAllMocks());
   const [out, errors] = [capture(process.stdout), capture(process.stderr)];
-  const printedHere = vi.spyOn(GrepPrinter.prototype, 'record');
+  const printedHere = vi.spyOn(GrepPrinter.prototype, 'match');
   for (const { file, records, hasBroken } of FILES) {
     const { code } = await runHere(['grep', 'id % 4 != 1', file, '--color', 'never', ...options]);
     const matches = records.filter(({ id }) => id % 4 !== 1);
@@ -108,6 +110,37 @@ it.each(CASES)('%j', async (options, reference) => {
     if (!options.includes('-m')) expect(code).toBe(hasBroken ? 2 : 0);
   }
   expect(printedHere.mock.calls.length).toBeLessThan(500);
+});
+
+const TOPIC_CASES: [string[], (one: Line, folder: string) => string][] = [
+  [['-n'], ({ id, stored }) => `${id}:${stored}`],
+  [['--select', 'id,a,n.b', '--hide', 'pad'], selected],
+  [['--select', 'id,a,n.b', '--csv'], ({ cells }) => `${cells.map((cell) => cell?.[1]).join()}\r`],
+  [['--select', 'record.key,record.offset'], ({ id }) => `{"record.key":"k${id}","record.offset":${id}}`],
+  [
+    ['--json'],
+    (one, folder) => {
+      const stored = `"timestamp":${START_MS}000,"headers":[],"key_text":"k${one.id}","time":"2026-01-01T00:00:00.000Z"`;
+      return asJson(one, folder).replace(/"line":\d+/, `"offset":${one.id},${stored}`);
+    },
+  ],
+];
+
+it.each(TOPIC_CASES)('%j for a Kafka partition, whose matches workers print too', async (options, reference) => {
+  onTestFinished(() => void vi.restoreAllMocks());
+  const out = capture(process.stdout);
+  const printedHere = vi.spyOn(Payloads.prototype, 'readable');
+  const { records } = FILES[0]!;
+  const folder = join(newFolder(), 'orders-0');
+  mkdirSync(folder);
+  const stored = records.map(({ id, stored: value }) => ({ key: `k${id}`, value, timestamp: START_MS }));
+  writeFileSync(join(folder, '00000000000000000000.log'), kafkaBatch({ baseOffset: 0, records: stored }));
+  const { code } = await runHere(['grep', 'id % 4 != 1', folder, '--color', 'never', ...options]);
+  const lines = String(Buffer.concat(out)).split('\n');
+  const expected = records.filter(({ id }) => id % 4 !== 1).map((one) => reference(one, folder));
+  expect(lines.slice(options.includes('--csv') ? 1 : 0)).toEqual([...expected, '']);
+  expect(code).toBe(0);
+  expect(printedHere.mock.calls.length).toBeLessThan(200);
 });
 
 it.each([

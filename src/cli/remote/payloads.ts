@@ -42,7 +42,7 @@ export class RemotePayloads extends Payloads {
     return this.readableNow(found);
   }
 
-  override readableNow(found: Undecoded): Readable {
+  private readableNow(found: Undecoded): Readable {
     const { payload_json: json, schema, schema_id, schema_guid } = (found as Sent<SearchRecord>).frame;
     const names = { schema, ...schemaMembers(schema_guid), ...schemaMembers(schema_id) };
     // Print the stored bytes only if decoding them locally, without any schema, gives the same JSON as the service.

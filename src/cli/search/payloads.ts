@@ -19,15 +19,15 @@ import { rustRegexEngine } from '../../engine/filter/text/rust-regex.js';
 import type { OpenRegistry } from '../../app/open-registries.js';
 import { ScanCompiler } from '../../engine/scan/compile/compile.js';
 import {
+  type DecodedRecord,
+  type PartsToDecode,
   type Readable,
   type ReadableKey,
   RecordDecoder,
   type Undecoded,
 } from '../../engine/scan/describe/record-decoder.js';
-import { objectText } from '../../core/json/object-text.js';
-import { describe } from '../../engine/scan/describe/record-text.js';
+import { UNREAD } from '../../engine/scan/count/row.js';
 import { planFilterText } from '../../engine/scan/plan/plan-filter.js';
-import { base64Of } from '../../engine/segment/header-reply.js';
 import type { GivenFilter } from '../filter-options.js';
 import type { CompilingEngine, LocalDeps } from '../local-engine.js';
 
@@ -118,16 +118,6 @@ export class Payloads {
   }
 
   /**
-   * Synchronous `readable`. Returns undefined if a schema must be fetched, or it is time to yield to the event loop.
-   */
-  readableNow(found: Found): Readable | undefined {
-    if (this.clock.nowMs() >= this.turnAtMs) return undefined;
-    const { decoder, compiler } = this.readerOf(found);
-    const readable = decoder.readable(found);
-    return compiler.schemaCache.takeWanted().length === 0 ? readable : undefined;
-  }
-
-  /**
    * A binary key can look as if it began with a schema id. Lookups for keys are counted separately, so that such false
    * ids don't use up the registry requests that payloads need.
    */
@@ -139,16 +129,11 @@ export class Payloads {
     return (await this.decodedKey(found, padsTimes))?.json;
   }
 
-  /**
-   * Returns the record's line for `winnow grep --json`. The properties of `first` come first in the JSON object.
-   * `addsBytes` (`--raw`) adds the raw key and payload as base64.
-   */
-  async objectText(found: Found, first: object, addsBytes: boolean = false): Promise<string> {
-    const { members, written } = describe(found, await this.readable(found), await this.decodedKey(found));
-    if (!addsBytes) return objectText(Object.assign({}, first, members), written);
-    const key = 'record' in found && found.record.key ? base64Of(found.record.key) : null;
-    const payload = JSON.stringify(found.payload && base64Of(found.payload));
-    return objectText({ ...first, ...members, key }, { ...written, payload_base64: payload });
+  async decode(found: Found, { payload, key, padsTimes }: PartsToDecode): Promise<DecodedRecord> {
+    return {
+      readable: payload ? await this.readable(found, padsTimes) : UNREAD,
+      key: key ? await this.decodedKey(found, padsTimes) : undefined,
+    };
   }
 
   /** Finds out what is wrong with a bad record. */

@@ -103,11 +103,11 @@ export class FrameWriter {
   }
 
   /** Writes a record that has only the stored one's offset and time, and this text as its payload. */
-  writeStandIn(bytes: Uint8Array, stored: Frame, text: string): void {
+  writeStandIn(bytes: Uint8Array, stored: Frame, text: string | Uint8Array): void {
     this.begin(bytes, stored);
     this.frame.marks &= MARK_NO_TIMESTAMP;
     this.hasReturn = false;
-    this.out.copy(Buffer.from(text));
+    this.out.copy(typeof text === 'string' ? Buffer.from(text) : text);
     this.endPayload();
     this.end();
   }

@@ -24,7 +24,6 @@ import type { PageMemory } from '../../core/page-memory.js';
 import { findBounds } from '../filter/advice/bounds.js';
 import type { Program } from '../filter/compiled/program.js';
 import type { RegexEngine } from '../filter/text/regex.js';
-import type { FrameFormat } from '../segment/formats.js';
 import { FrameCursor } from '../source/frame-cursor.js';
 import type { OpenedBefore, SegmentSource } from '../source/segment-source.js';
 import { ReadBuffer } from '../source/read-buffer.js';
@@ -34,7 +33,7 @@ import { ScanWarnings } from './compile/scan-warnings.js';
 import { SliceControl } from './control.js';
 import { Counter } from './count/counter.js';
 import { OPEN_RUNS_MAX } from './count/limits.js';
-import { decoderOfScan } from './count/scan-decoder.js';
+import { ScanDecoder } from './count/scan-decoder.js';
 import { slotRowsOf } from './count/slot-fields.js';
 import { noCounters } from './counters.js';
 import { faultFacts } from './fault-detail.js';
@@ -265,10 +264,12 @@ export class SliceRunner {
     const bufferedBytesMax = openPagesBytesMax(spec);
     const frameFormat = frameFormatOf(state.cursor.opened, scan.spec.segments);
     const { lines } = spec;
+    const decoder = (lines ?? spec.countBy) && new ScanDecoder(this.compiler, scan, frameFormat, control);
     const linePrinter =
-      lines && !lines.selected ? new LinePrinter(lines, scan.entries[0]!.lowered, scan.matchJson) : undefined;
+      lines && !lines.selected ? new LinePrinter(lines, scan.entries[0]!.lowered, scan.matchJson, decoder!) : undefined;
     const printer = lines?.selected ? new SelectedPrinter(lines, frameFormat, scan.matchJson) : linePrinter;
-    this.counter = this.createCounter(scan, frameFormat, control, linePrinter);
+    const slots = scan.rowSlots && slotRowsOf(scan.rowSlots);
+    this.counter = spec.countBy && new Counter({ spec: spec.countBy, slots, decoder: decoder!, lines: linePrinter });
     const context: SliceContext = {
       spec,
       limits: this.compiler.limits,
@@ -397,28 +398,6 @@ export class SliceRunner {
     return policies.map((policy, filter) =>
       Object.assign(policy, { bounds: findBounds(scan.entries[filter]!.lowered, verdict === 'rejected') }),
     );
-  }
-
-  private createCounter(
-    scan: CompiledScan,
-    format: FrameFormat,
-    control: SliceControl,
-    lines: LinePrinter | undefined,
-  ): Counter | undefined {
-    const { spec, rowSlots } = scan;
-    if (spec.countBy === undefined) return undefined;
-    const { compiler } = this;
-    return new Counter({
-      spec: spec.countBy,
-      slots: rowSlots && slotRowsOf(rowSlots),
-      makeDecoder: () => decoderOfScan(compiler, scan),
-      schemaCache: compiler.schemaCache,
-      format,
-      topic: spec.topic || undefined,
-      partition: spec.partitionId,
-      control,
-      lines,
-    });
   }
 
   /**

@@ -497,7 +497,7 @@ export interface FoundRecord extends DeliveredRecord {
   /** Only in a search of several topics. */
   readonly topic?: string;
   readonly partition: number;
-  /** True if it has only its offset and time, and most of its reply frame as the payload (`SelectedPrinter`). */
+  /** True if it has only its offset and time, and what a worker has printed as the payload (`SearchQuery.lines`). */
   readonly isPrinted?: boolean;
 }
 

@@ -3,8 +3,8 @@
  */
 import { copyBytes } from '../../core/copy-bytes.js';
 
-/** Shorter spans are copied byte by byte: making a view costs more. */
-const VIEW_BYTES_MIN = 64;
+/** Shorter spans are copied byte by byte: a call of `Buffer.copy` costs more. */
+const CALL_BYTES_MIN = 64;
 
 /**
  * `copyToPage` copies shorter spans with `Buffer.copy`, which needs no view: 60 ns instead of 170 for 100 bytes.
@@ -14,15 +14,14 @@ const FILL_BYTES_MIN = 256;
 /** Copies `from[start, start + length)` to `into[at…]` and returns the end. A negative length copies nothing. */
 export function copyChunk(from: Uint8Array, start: number, length: number, into: Uint8Array, at: number): number {
   if (length <= 0) return at;
-  if (length < VIEW_BYTES_MIN) for (let i = 0; i < length; i += 1) into[at + i] = from[start + i]!;
-  else into.set(from.subarray(start, start + length), at);
+  if (length < CALL_BYTES_MIN) for (let i = 0; i < length; i += 1) into[at + i] = from[start + i]!;
+  else Buffer.prototype.copy.call(from, into, at, start, start + length);
   return at + length;
 }
 
 /** Like {@link copyChunk}, for a target that may be in shared memory. */
 export function copyToPage(from: Uint8Array, start: number, length: number, into: Uint8Array, at: number): number {
-  if (length < VIEW_BYTES_MIN) return copyChunk(from, start, length, into, at);
-  if (length < FILL_BYTES_MIN) Buffer.prototype.copy.call(from, into, at, start, start + length);
-  else copyBytes(from.subarray(start, start + length), into, at);
+  if (length < FILL_BYTES_MIN) return copyChunk(from, start, length, into, at);
+  copyBytes(from.subarray(start, start + length), into, at);
   return at + length;
 }

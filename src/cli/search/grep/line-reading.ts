@@ -127,11 +127,13 @@ export class LineReading {
 
   /** Returns what workers do with the matches of this chunk, or of the spans that follow it. */
   private workFor(chunk: LineChunk): LineWork {
-    const { options, question, columns, printer } = this.run;
-    const { timePath, countedRows } = this.selection;
+    const { options, question, columns } = this.run;
+    const { timePath, countedRows, workerPrint } = this.selection;
     const isAvro = chunk.schemas !== undefined;
     const times = timePath && { path: timePath, sinceUs: question.sinceUs, untilUs: question.untilUs };
-    const print = printer.linePrint(columns?.spec, times !== undefined);
+    // Stored bytes are in the chunk already, and a count without a time range needs only offsets.
+    const { form, hasRaw = false } = workerPrint ?? {};
+    const print = (form === 'nothing' ? times === undefined : form === 'stored' || hasRaw) ? undefined : workerPrint;
     const isWanted = (times ?? print) !== undefined && options.faults !== true;
     // A page has no room for a very long line, and the last line of an input may lack its line feed.
     const isFit = isWanted && !chunk.hasLineOver(LINE_BYTES_MAX) && (isAvro || chunk.bytes.at(-1) === LINE_FEED);

@@ -7,9 +7,10 @@
 import { randomUUID } from 'node:crypto';
 import { Refusal, refuse } from '../../../core/error-codes.js';
 import type { CountedRun } from '../../../engine/scan/pages/plain-page.js';
+import { PLAIN_HEADER_BYTES } from '../../../engine/segment/plain-frame.js';
 import { Outage } from '../../../search/outage.js';
 import { KEY_ENCODING } from '../../../search/by-key/choice-warnings.js';
-import { needsHiddenRecords } from '../../../search/query.js';
+import { type FoundRecord, needsHiddenRecords } from '../../../search/query.js';
 import type { SearchEnd, SearchEvent, SearchProblem, SearchQuery, SearchStatus } from '../../../search/query.js';
 import { tornText } from '../../faults.js';
 import type { Input, TopicInput } from '../../input/list.js';
@@ -18,6 +19,7 @@ import { prepareHints } from './log-hints.js';
 import { exampleIn } from './sampling.js';
 import { reconnectTimeoutMsOf, waitingText } from './reconnect.js';
 import { noteMisses } from './notes.js';
+import type { PrintedRecord } from './printed-lines.js';
 import { foundOf, type GrepLog, type GrepMatch, refuseEarly } from './search.js';
 import type { Selection } from './selection.js';
 import type { GrepRun } from './shared.js';
@@ -95,9 +97,13 @@ export class LogReading {
     const { signal } = selection;
     // Ask for no hints when searching several topics, because it is normal that some of them lack a field.
     const wantsHints = this.scope.topics === undefined ? { sampleId: randomUUID() } : undefined;
+    const print = selection.workerPrint;
+    // The messages about paths rely on the first matches of a worker's slice, which `--newest -m` may never get to.
+    const mayPrint = print !== undefined && print.form !== 'nothing' && !(options.newest === true && print.rows);
+    const lines = mayPrint ? { isAvro: false, isLog: true, print } : undefined;
     const startedAtMs = search.engine.clock.nowMs();
     for await (const event of remote?.log(this.run, log, query, signal) ??
-      search.log(log, { ...query, wantsHints }, signal)) {
+      search.log(log, { ...query, lines, wantsHints }, signal)) {
       if ('heldBack' in event) await this.noteTopics(event, follow || event.kind === 'end');
       if (event.kind === 'begin') {
         reports.open();
@@ -106,7 +112,9 @@ export class LogReading {
       } else if (event.kind === 'found') {
         await selection.take(event.found);
       } else if (event.kind === 'records') {
-        await selection.take(event.records.map((record) => foundOf(record, log)));
+        await selection.take(
+          event.records.map((record) => (record.isPrinted ? printedOf(record) : foundOf(record, log))),
+        );
       } else if (event.kind !== 'problem') {
         this.showProgress(event, follow, countsOnly);
         if (event.kind === 'progress')
@@ -200,6 +208,10 @@ export class LogReading {
     if (end.stop === 'end_of_range' && !end.isComplete && !this.run.outcome.hasTrouble) refuseEarly('incomplete');
     return end;
   }
+}
+
+function printedOf({ topic, partition, offset, frame }: FoundRecord): PrintedRecord {
+  return { topic, partition, offset, text: frame.subarray(PLAIN_HEADER_BYTES) };
 }
 
 /** A record that is too large to send has only its topic, partition and offset. */

@@ -1,18 +1,17 @@
 /**
- * Prints what `winnow grep` found. A pipe or file gets JSON and text byte for byte, and other payloads as JSON. A
- * terminal gets control characters as escapes, in records and in file names.
+ * Writes the output of `winnow grep`. The engine formats each match (`scan/lines/`), and this puts its place in front.
+ * A terminal gets colours, and control characters as escapes, in records and in file names.
  */
 import { fstatSync } from 'node:fs';
+import { bufferOf } from '../../../core/record/buffer-of.js';
 import { masked } from '../../../core/safe-text.js';
-import type { Readable } from '../../../engine/scan/describe/record-decoder.js';
-import { csvLine, objectLine } from '../../../engine/scan/lines/row-line.js';
-import type { LinePrint, RowSpec } from '../../../engine/scan/plan/spec.js';
+import { csvLine } from '../../../engine/scan/lines/format-line.js';
+import type { LinePrint } from '../../../engine/scan/plan/spec.js';
 import { COLOURED_CHARACTERS_MAX } from '../../input/limits.js';
 import type { GrepArguments } from './arguments.js';
 import type { Row } from './columns.js';
 import { freeBytes, type PrintedLines } from './printed-lines.js';
 import type { Payloads } from '../payloads.js';
-import type { GrepMatch } from './search.js';
 import type { GrepStatus } from './status.js';
 import type { Tally } from './tally.js';
 import { shown } from '../../terminal-text.js';
@@ -26,14 +25,12 @@ const TEXT = String.raw`"(?:[^"\\]|\\.)*"?`;
 /** A string and, if it is a key, the scalar after it. */
 const MEMBER = new RegExp(String.raw`(${TEXT})( *: *(?:${TEXT}|[\w.+-]*))?`, 'g');
 const NEWLINE = Buffer.from('\n');
-const COLON = Buffer.from(':');
-const NO_BYTES = Buffer.alloc(0);
 
 /** Copying this many bytes costs more than a system call. */
 const OWN_WRITE_BYTES_MIN = 64 * 1024;
 
-/** Flush once this much decoded output is buffered. It is several ordinary pages, so each is still one write. */
-const PENDING_LENGTH_MAX = 16 * 1024 * 1024;
+/** Flush once this much output is buffered. It is several ordinary pages, so each is still one write. */
+const PENDING_BYTES_MAX = 16 * 1024 * 1024;
 
 /** With these values of `--codec`, scripts rely on getting the stored bytes. */
 const PIPED_AS_STORED: readonly unknown[] = ['cbor', 'avro', 'protobuf'];
@@ -51,8 +48,9 @@ export interface Origin {
 }
 
 export class GrepPrinter {
+  /** How matches are formatted. */
+  readonly print: LinePrint;
   private readonly options: GrepArguments;
-  private readonly payloads: Payloads;
   private readonly status: GrepStatus;
   private readonly namesInputs: boolean;
   private readonly isTerminal = process.stdout.isTTY === true;
@@ -60,11 +58,8 @@ export class GrepPrinter {
   private readonly isColoured: boolean;
   /** The keys that the expression reads, in quotes. */
   private readonly keys = new Set<string>();
-  /** The paths of `--select` or `--count-by`, in quotes. */
-  private readonly columnNames: readonly string[];
-  private readonly pending: Buffer[] = [];
-  /** About how many bytes of `pending` were newly allocated. A record that is printed as stored needs none. */
-  private decodedLength = 0;
+  private readonly pending: Uint8Array[] = [];
+  private pendingBytes = 0;
   private written = Promise.resolve();
 
   constructor(
@@ -76,9 +71,9 @@ export class GrepPrinter {
   ) {
     const { NO_COLOR, TERM } = process.env;
     this.options = options;
-    this.payloads = payloads;
     this.status = status;
-    this.columnNames = paths.map((path) => JSON.stringify(path));
+    const names = paths.map((path) => JSON.stringify(path));
+    this.print = { form: this.chooseForm(), names, isVerbatim: options.verbatim === true, hasRaw: options.raw };
     this.namesInputs = namesInputs || options.withFilename === true;
     this.isColoured =
       options.color === 'auto' ? this.isTerminal && !NO_COLOR && TERM !== 'dumb' : options.color === 'always';
@@ -86,53 +81,44 @@ export class GrepPrinter {
       if ('path' in source)
         this.keys.add(JSON.stringify(source.path.findLast((step) => typeof step === 'string') ?? ''));
     if (options.csv === true && paths.length > 0)
-      this.csv(options.select !== undefined ? this.columnNames : ['"count"', ...this.columnNames]);
+      this.csv(options.select !== undefined ? names : ['"count"', ...names]);
   }
 
-  /** Returns how workers print matches, or undefined if this thread does. `rows` are the fields of `--select`. */
-  linePrint(rows: RowSpec | undefined, hasTimes: boolean): LinePrint | undefined {
-    const { json, raw, csv, codec, count, countBy, every, filesWithMatches, quiet, verbatim = false } = this.options;
-    const common = { names: this.columnNames, isVerbatim: verbatim };
-    if ((countBy ?? every) !== undefined) return undefined;
-    if (count || filesWithMatches || quiet) return hasTimes ? { form: 'nothing', ...common } : undefined;
-    if (this.isTerminal || this.isColoured || raw === true) return undefined;
-    if (rows !== undefined) return { form: csv === true ? 'csv' : 'object', rows, ...common };
-    if (json === true) return { form: 'json', ...common };
-    return PIPED_AS_STORED.includes(codec) ? undefined : { form: 'payload', ...common };
-  }
-
-  /** Prints what workers have made as `linePrint` said. */
-  lines({ file, name }: Origin, lines: PrintedLines): Promise<void> | void {
-    const { json, withFilename, lineNumber } = this.options;
-    const before = json ? shown(`{"file":${JSON.stringify(file)},"line":`) : withFilename ? `${name}:` : '';
-    const after = json ? NO_BYTES : lineNumber ? COLON : undefined;
+  /** Prints what workers have made of consecutive lines. */
+  lines(origin: Origin, lines: PrintedLines): Promise<void> | void {
+    if (this.isTerminal || this.isColoured) {
+      lines.forEach((line, text) => this.match(origin, undefined, line, text));
+      return this.isFull ? this.flush() : undefined;
+    }
+    const { before, after } = this.prefixOf(origin, undefined);
     const hasPrefix = before !== '' || after !== undefined;
-    const bytes = hasPrefix ? lines.withPrefix(Buffer.from(before), after) : lines.bytes;
+    const bytes = hasPrefix ? lines.withPrefix(before, after) : lines.bytes;
     // PERF: a large block is written by itself, because joining it with other output would copy it.
     const isLarge = bytes.length >= OWN_WRITE_BYTES_MIN;
     if (isLarge) void this.flush();
-    this.pending.push(bytes);
-    this.decodedLength += bytes.length;
+    this.add(bytes);
     if (isLarge && hasPrefix) return this.flush().then(() => freeBytes(bytes));
     if (isLarge || this.isFull) return this.flush();
   }
 
-  /** Prints the record or, with `--select`, its `row`. PERF: it returns a promise only if it has to wait. */
-  record(origin: Origin, found: GrepMatch, row: Row | undefined): Promise<void> | void {
-    const { options, payloads } = this;
-    if (options.json === true) return this.object(origin, found);
-    if (options.csv === true) return this.csv(row!);
-    if (row !== undefined) return this.payload(origin, found, objectLine(this.columnNames, row));
-    if (payloads.isPlain(found) || (!this.isTerminal && PIPED_AS_STORED.includes(options.codec)))
-      return this.payload(origin, found, undefined);
-    const print = ({ json, isPlain }: Readable): void => this.payload(origin, found, isPlain ? undefined : json);
-    const readable = payloads.readableNow(found);
-    return readable === undefined ? payloads.readable(found).then(print) : print(readable);
+  /** Prints one formatted match. `place` is its line number or, if it has a `partition`, its offset. */
+  match(origin: Origin, partition: number | undefined, place: number, text: string | Uint8Array): void {
+    const { form } = this.print;
+    const { before, after } = this.prefixOf(origin, partition);
+    const prefix = after === undefined ? before : `${before}${place}${after}`;
+    if (!this.isTerminal && (!this.isColoured || form === 'csv')) {
+      if (typeof text === 'string') return this.line(prefix + text);
+      if (prefix !== '') this.add(Buffer.from(prefix));
+      this.add(text);
+      return this.add(NEWLINE);
+    }
+    const line = (typeof text === 'string' ? text : bufferOf(text).toString()).replace(/\r$/, '');
+    this.line(form === 'csv' ? shown(line) : form === 'json' ? this.styled(prefix + line) : prefix + this.styled(line));
   }
 
   /** True if it is time to `flush`. A page of small records can decode to gigabytes. */
   get isFull(): boolean {
-    return this.decodedLength >= PENDING_LENGTH_MAX;
+    return this.pendingBytes >= PENDING_BYTES_MAX;
   }
 
   count(origin: Origin, count: number): void {
@@ -163,35 +149,38 @@ export class GrepPrinter {
     if (this.pending.length === 0) return this.written;
     // Clear the status line even for a pipe, which may end on the same terminal, as with `| jq`.
     if (!this.isToFile) this.status.clearForOutput();
-    this.decodedLength = 0;
+    this.pendingBytes = 0;
     const bytes = this.pending.length === 1 ? this.pending.pop()! : Buffer.concat(this.pending.splice(0));
     this.written = new Promise((resolve) => process.stdout.write(bytes, () => resolve()));
     if (this.isTerminal && process.stdout.writableLength === 0) this.status.resume();
     return this.written;
   }
 
-  private async object(origin: Origin, found: GrepMatch): Promise<void> {
-    const first = { file: origin.file, topic: origin.topic, partition: partitionOf(origin, found) };
-    this.line(this.styled(shown(await this.payloads.objectText(found, first, this.options.raw))));
+  private chooseForm(): LinePrint['form'] {
+    const { count, filesWithMatches, quiet, select, csv, json, codec } = this.options;
+    if (count || filesWithMatches || quiet) return 'nothing';
+    if (select !== undefined) return csv === true ? 'csv' : 'object';
+    if (json === true) return 'json';
+    return !this.isTerminal && PIPED_AS_STORED.includes(codec) ? 'stored' : 'payload';
   }
 
-  /** Without a `decoded` text, the payload is printed as it is stored. */
-  private payload(origin: Origin, found: GrepMatch, decoded: string | undefined): void {
-    const { withFilename, lineNumber } = this.options;
-    // Names would break `| jq`, so a pipe gets them only on request.
-    if (withFilename === true || (this.isNamed(origin) && this.isTerminal))
-      this.pending.push(Buffer.from(`${this.nameText(origin.name)}:`));
-    if (lineNumber === true) {
-      const partition = partitionOf(origin, found);
-      const place = 'line' in found ? found.line : found.record.offset;
-      this.pending.push(
-        Buffer.from(`${this.coloured(NUMBER, `${partition === undefined ? '' : `${partition}:`}${place}`)}:`),
-      );
+  /** Returns the text before a match. With `after`, the line number or offset stands between the two. */
+  private prefixOf(origin: Origin, partition: number | undefined): { before: string; after?: string } {
+    const { json, csv, withFilename, lineNumber } = this.options;
+    const { file, topic, name, hasPartitions } = origin;
+    if (json === true) {
+      const members = JSON.stringify({ file, topic, partition: hasPartitions ? partition : undefined }).slice(0, -1);
+      return { before: `${shown(members)},"${partition === undefined ? 'line' : 'offset'}":`, after: '' };
     }
-    const payload = decoded === undefined ? (found.payload ?? Buffer.from('null')) : Buffer.from(decoded);
-    if (this.isTerminal || this.isColoured) this.line(this.styled(payload.toString().replace(/\r$/, '')));
-    else this.pending.push(payload, NEWLINE);
-    this.decodedLength += decoded?.length ?? 0;
+    // Names would break `| jq`, so a pipe gets them only on request.
+    const hasName = withFilename === true || (this.isNamed(origin) && this.isTerminal && csv !== true);
+    const before = hasName ? `${this.nameText(name)}:` : '';
+    if (lineNumber !== true) return { before };
+    const [on, off] = this.isColoured ? [`\u001b[${NUMBER}m`, '\u001b[m'] : ['', ''];
+    return {
+      before: `${before}${on}${hasPartitions && partition !== undefined ? `${partition}:` : ''}`,
+      after: `${off}:`,
+    };
   }
 
   private isNamed({ topic }: Origin): boolean {
@@ -199,8 +188,12 @@ export class GrepPrinter {
   }
 
   private line(text: string): void {
-    this.pending.push(Buffer.from(text), NEWLINE);
-    this.decodedLength += text.length;
+    this.add(Buffer.from(`${text}\n`));
+  }
+
+  private add(bytes: Uint8Array): void {
+    this.pending.push(bytes);
+    this.pendingBytes += bytes.length;
   }
 
   private nameText(name: string): string {
@@ -212,7 +205,6 @@ export class GrepPrinter {
   }
 
   private styled(text: string): string {
-    if (!this.isTerminal && !this.isColoured) return text;
     if (text.length > COLOURED_CHARACTERS_MAX) return shown(text);
     return shown(text).replaceAll(MEMBER, (member, key: string, value?: string) =>
       value !== undefined && this.keys.has(key) ? this.coloured(FIELD, member) : member,
@@ -224,8 +216,4 @@ export class GrepPrinter {
     // RFC 4180 ends a line with CR LF.
     this.line(this.isTerminal ? shown(line) : `${line}\r`);
   }
-}
-
-function partitionOf({ hasPartitions }: Origin, found: GrepMatch): number | undefined {
-  return hasPartitions && 'record' in found ? found.partition : undefined;
 }

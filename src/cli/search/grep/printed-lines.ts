@@ -5,6 +5,14 @@ import { type DeliveredRecord, type PlainPage, recordsOf } from '../../../engine
 /** The most digits of a line number, which is below 2^53. */
 const DIGITS_MAX = 16;
 
+/** A match of a log, as a worker has printed it. */
+export interface PrintedRecord {
+  readonly topic: string | undefined;
+  readonly partition: number;
+  readonly offset: number;
+  readonly text: Uint8Array;
+}
+
 /** Consecutive matches of a page, as a worker has printed them. */
 export class PrintedLines {
   count: number;
@@ -30,11 +38,19 @@ export class PrintedLines {
     return bufferOf(bytes).subarray(ends[this.first - 1] ?? 0, ends[this.first + this.count - 1]);
   }
 
+  /** Passes each line number, and that line without its line feed. */
+  forEach(take: (line: number, text: Uint8Array) => void): void {
+    const { frames, offsets } = this.page;
+    for (let at = this.first; at < this.first + this.count; at++)
+      take(this.lineOf(offsets[at]!), frames!.bytes.subarray(frames!.ends[at - 1] ?? 0, frames!.ends[at]! - 1));
+  }
+
   /**
-   * Returns the lines with `before` in front of each. If `after` is given, the line number and `after` follow `before`.
+   * Returns the lines with `prefix` in front of each. If `after` (ASCII) is given, the line number and `after` follow.
    * Only this thread knows line numbers, because workers read parts of a file before the earlier parts are counted.
    */
-  withPrefix(before: Buffer, after: Buffer | undefined): Buffer {
+  withPrefix(prefix: string, after: string | undefined): Buffer {
+    const before = Buffer.from(prefix);
     const { first, count, bytes, page } = this;
     const { ends } = page.frames!;
     const out = Buffer.allocUnsafeSlow(bytes.length + count * (before.length + DIGITS_MAX + (after?.length ?? 0)));
@@ -46,7 +62,7 @@ export class PrintedLines {
       if (after !== undefined) {
         const digits = String(this.lineOf(page.offsets[at]!));
         for (let index = 0; index < digits.length; index++) out[length++] = digits.charCodeAt(index);
-        for (let index = 0; index < after.length; index++) out[length++] = after[index]!;
+        for (let index = 0; index < after.length; index++) out[length++] = after.charCodeAt(index);
       }
       length += bytes.copy(out, length, start, ends[at]! - base);
     }

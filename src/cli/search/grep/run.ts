@@ -78,9 +78,9 @@ export async function runGrep(
   // With a pipe, `winnow grep src/a.ts` is more likely a search for that name.
   const hasNoInput = files.length === 0 && (process.stdin.isTTY || schemeOf(argument) !== undefined);
   // A busy main thread would start a worker even for little work. So for such inputs, and for files whose matches are
-  // printed, go by measured progress.
+  // printed or have their times read, go by measured progress.
   const printsFiles =
-    options.count !== true &&
+    (options.count !== true || timePath !== undefined) &&
     options.countBy === undefined &&
     !quiet &&
     !filesWithMatches &&

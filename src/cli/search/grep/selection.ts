@@ -6,15 +6,16 @@
  * the third, and stops. The readers see that in `signal`.
  */
 import type { Path } from '../../../core/record/path.js';
+import { formatRecord, formatRow, partsToPrint } from '../../../engine/scan/lines/format-line.js';
 import { isInRange } from '../../../engine/scan/lines/line-time.js';
 import type { CountedRun } from '../../../engine/scan/pages/plain-page.js';
-import type { RowSpec } from '../../../engine/scan/plan/spec.js';
+import type { LinePrint, RowSpec } from '../../../engine/scan/plan/spec.js';
 import { TOO_LARGE_DECODED } from '../../faults.js';
 import { troubleText } from '../../input/trouble.js';
 import { isTooLarge } from '../payloads.js';
 import type { InputReports } from './input-reports.js';
 import { noTimeText, timeUsAt, zoneNote } from './line-times.js';
-import { freeBytes, PrintedLines } from './printed-lines.js';
+import { freeBytes, PrintedLines, type PrintedRecord } from './printed-lines.js';
 import { faultOf, noteMissingSchema } from './record-faults.js';
 import type { InputReport } from './report.js';
 import type { GrepMatch, GrepResult } from './search.js';
@@ -65,6 +66,12 @@ export class Selection {
     return tally !== undefined && limit === Infinity && options.strict !== true ? columns!.spec : undefined;
   }
 
+  /** How workers print the matches, or undefined if they must deliver them. */
+  get workerPrint(): LinePrint | undefined {
+    const { options, columns, tally, printer } = this.run;
+    return tally === undefined && options.faults !== true ? { ...printer.print, rows: columns?.spec } : undefined;
+  }
+
   stop(): void {
     this.stopping.abort();
   }
@@ -80,10 +87,11 @@ export class Selection {
   }
 
   /** Takes matches and bad records. */
-  async take(records: Iterable<GrepMatch | PrintedLines>): Promise<void> {
+  async take(records: Iterable<GrepMatch | PrintedLines | PrintedRecord>): Promise<void> {
     const { run } = this;
-    const { options, question, payloads, columns, tally, printer, outcome } = run;
-    const prints = options.count !== true && options.filesWithMatches !== true && options.quiet !== true;
+    const { question, payloads, columns, tally, printer, outcome } = run;
+    const { print } = printer;
+    const prints = print.form !== 'nothing';
     const pages = new Set<Uint8Array>();
     for (const found of records) {
       if (this.isStopped) break;
@@ -93,6 +101,12 @@ export class Selection {
         const printing = prints ? printer.lines(this.reports.whole.origin, found) : undefined;
         this.addSelected(this.reports.whole, found.count);
         if (printing !== undefined) await printing;
+        continue;
+      }
+      if ('text' in found) {
+        const ofTopic = this.reports.of(found.topic);
+        printer.match(ofTopic.origin, found.partition, found.offset, found.text);
+        this.addSelected(ofTopic, 1);
         continue;
       }
       const report = this.reports.of('record' in found ? found.topic : undefined);
@@ -112,8 +126,13 @@ export class Selection {
         }
         if (prints && report.selected === 0 && columns === undefined) await noteMissingSchema(run, found, report);
         counted?.forEach((one) => tally!.add(one));
-        const printing = prints && tally === undefined ? printer.record(report.origin, found, row) : undefined;
-        if (printing !== undefined) await printing;
+        if (prints && tally === undefined) {
+          const text = row
+            ? formatRow(print, row)
+            : formatRecord(print, found, await payloads.decode(found, partsToPrint(print, found, payloads)));
+          if ('line' in found) printer.match(report.origin, undefined, found.line, text);
+          else printer.match(report.origin, found.partition ?? 0, found.record.offset, text);
+        }
       } catch (thrown) {
         if (!isTooLarge(thrown)) throw thrown;
         await report.skip(found, 'too_large', async () => TOO_LARGE_DECODED);

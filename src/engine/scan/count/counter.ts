@@ -8,50 +8,28 @@
  * Invariant: counts are exact. A full run is closed, and only the caller ever discards a row.
  */
 import { ORDINARY_PAYLOAD_BYTES } from '../../../core/limits/limits.js';
-import type { FrameFormat } from '../../segment/formats.js';
 import { Frame } from '../../segment/frame.js';
-import type { SchemaCache } from '../compile/schema-cache.js';
-import type { SliceControl } from '../control.js';
-import { type RecordDecoder, splitDeliveredRecord } from '../describe/record-decoder.js';
 import type { Counted, MatchCounter } from '../output.js';
 import type { RowField, RowSpec } from '../plan/spec.js';
 import type { CountedRun } from '../pages/plain-page.js';
 import { OpenRun } from './open-run.js';
 import { type Row, rowOfText, rowText } from './row-text.js';
-import {
-  type DecodedParts,
-  groupingsOf,
-  intervalOf,
-  needsKey,
-  needsPayload,
-  RecordRows,
-  type RowRecord,
-  UNREAD,
-  withInterval,
-} from './row.js';
+import { type DecodedParts, groupingsOf, intervalOf, partsOfRow, RecordRows, withInterval } from './row.js';
+import type { ScanDecoder } from './scan-decoder.js';
 import type { CountedRow, FoundRow, Match, SlotRows } from './slot-rows.js';
 
 export interface CounterParts {
   readonly spec: RowSpec;
   readonly slots: SlotRows | undefined;
-  /** Lazy, because most slices decode no record. */
-  readonly makeDecoder: () => RecordDecoder;
-  readonly schemaCache: SchemaCache;
-  readonly format: FrameFormat;
-  /** Undefined for a file. */
-  readonly topic: string | undefined;
-  readonly partition: number;
-  readonly control: Pick<SliceControl, 'checkSoon'>;
+  readonly decoder: ScanDecoder;
   /** Has the time of each match, if records have their times in a field. */
   readonly lines?: { readonly timeUs: number } | undefined;
 }
 
-const CARRIAGE_RETURN = 0x0d;
 const NOTHING_DECODED: DecodedParts = { payload: undefined, names: {}, key: undefined };
 
 export class Counter implements MatchCounter {
   private readonly parts: CounterParts;
-  private decoder: RecordDecoder | undefined;
   private readonly groupings: readonly (readonly RowField[])[];
   private readonly match: Match;
   /** The current match's row in each grouping. */
@@ -66,10 +44,10 @@ export class Counter implements MatchCounter {
 
   constructor(parts: CounterParts) {
     this.parts = parts;
-    const { spec, format, topic } = parts;
+    const { spec } = parts;
+    const { topic, partition } = parts.decoder;
     this.groupings = groupingsOf(spec);
     this.found = this.groupings.map(() => null);
-    const partition = format === 'ndjson' && topic === undefined ? undefined : parts.partition;
     this.match = { bytes: new Uint8Array(0), frame: new Frame(), topic, partition };
     const place = new RecordRows({ payload: null, line: 0, topic, partition }, NOTHING_DECODED, false);
     this.onlyRow = spec.fields.every(isOfPartition) ? { text: rowText(place.selected(spec.fields)), count: 0 } : null;
@@ -154,38 +132,16 @@ export class Counter implements MatchCounter {
 
   /** Decodes the parts of a match that the groupings without a row need. */
   private decode(bytes: Uint8Array, frame: Frame): RecordRows | 'declined' | 'pending' {
-    const { spec, schemaCache, control } = this.parts;
+    const { spec, decoder } = this.parts;
     const fields = this.groupings.filter((_, at) => this.found[at] === null).flat();
-    const decoder = (this.decoder ??= this.parts.makeDecoder());
-    const found = this.recordOf(bytes, frame);
-    // With too many unknown schemas, not all are requested, so a key or a schema's name would silently be missing.
-    if (found === undefined || schemaCache.isFlooded) return 'declined';
-    // Check the clock after this record: a small payload may decompress to a large one.
-    control.checkSoon();
-    schemaCache.takeWanted();
-    const key = fields.some(needsKey) ? decoder.readableKey(found, spec.padsTimes)?.json : undefined;
-    // A binary key can look like a schema prefix. Don't spend registry requests, which payloads need, on keys.
-    if (schemaCache.takeWanted().length > 0) return 'declined';
-    const { json, names } = fields.some(needsPayload) ? decoder.readable(found, spec.padsTimes) : UNREAD;
+    const found = decoder.copyRecord(bytes, frame);
+    if (found === undefined) return 'declined';
     // Wait for the schema, except for a line of a file. Only the search of a log continues if the registry is down.
-    if (schemaCache.hasWanted) return 'record' in found ? 'pending' : 'declined';
+    const decoded = decoder.decode(found, partsOfRow(fields, spec.padsTimes), 'record' in found);
+    if (typeof decoded === 'string') return decoded;
+    const { json, names } = decoded.readable;
     if (json === undefined) return 'declined';
-    return new RecordRows(found, { payload: json, names, key }, spec.padsTimes);
-  }
-
-  /** Returns undefined for a line that ended in two carriage returns: the decoder would strip the second too. */
-  private recordOf(bytes: Uint8Array, frame: Frame): RowRecord | undefined {
-    const { format } = this.parts;
-    const { topic, partition } = this.match;
-    const { offset } = frame;
-    if (format === 'ndjson') {
-      const payload = Buffer.from(bytes.subarray(frame.payloadStart, frame.payloadEnd));
-      if (payload.at(-1) === CARRIAGE_RETURN) return undefined;
-      return { payload, line: offset, offset, topic, partition };
-    }
-    const copy = Buffer.from(bytes.subarray(frame.frameStart, frame.frameEnd));
-    const { payload, record } = splitDeliveredRecord({ offset, format, hasPayload: true, frame: copy });
-    return { payload, record, topic, partition };
+    return new RecordRows(found, { payload: json, names, key: decoded.key?.json }, spec.padsTimes);
   }
 }
 

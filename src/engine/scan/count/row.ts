@@ -8,7 +8,13 @@
 import type { Path } from '../../../core/record/path.js';
 import { base64Of } from '../../segment/header-reply.js';
 import { withFraction } from '../describe/padded-times.js';
-import { type LogRecord, payloadOf, type Readable, type Undecoded } from '../describe/record-decoder.js';
+import {
+  type LogRecord,
+  type PartsToDecode,
+  payloadOf,
+  type Readable,
+  type Undecoded,
+} from '../describe/record-decoder.js';
 import { headersByName, textOf, TIME_END_US, timeOf } from '../describe/record-text.js';
 import type { RowField, RowSpec } from '../plan/spec.js';
 import type { FieldMisses } from '../pages/plain-page.js';
@@ -32,8 +38,12 @@ export interface DecodedParts {
   readonly key: string | undefined;
 }
 
-/** Stands for a payload that no field needs. */
-export const UNREAD: Pick<Readable, 'json' | 'names'> = { json: 'null', names: {} };
+/** Stands for a payload that isn't needed in decoded form. */
+export const UNREAD: Readable = { json: 'null', isPlain: true, names: {} };
+
+export function partsOfRow(fields: readonly RowField[], padsTimes: boolean): PartsToDecode {
+  return { payload: fields.some(needsPayload), key: fields.some(needsKey), padsTimes };
+}
 
 export function needsPayload({ root, path }: RowField): boolean {
   return root === 'payload' || (root === 'record' && String(path[0]).startsWith('schema'));

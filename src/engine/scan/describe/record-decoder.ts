@@ -15,13 +15,14 @@ import { compressionOf, isPlainText } from '../../../core/record/compression.js'
 import { isJson } from '../../../core/json/is-json.js';
 import { NOT_LOOKED_UP } from '../../../core/record/diagnosis.js';
 import { type NamedFault, schemaMembers } from '../../../core/record/fault-advice.js';
-import { SCHEMA_ID_KEY } from '../../../core/record/header-value.js';
+import { CONTENT_TYPE_KEY, SCHEMA_ID_KEY } from '../../../core/record/header-value.js';
 import { type KeyWindow, windowedTextEnd, windowOf } from '../../../core/record/key-window.js';
 import { KEY_SCHEMA_HEADERS, PAYLOAD_SCHEMA_HEADERS } from '../../../core/record/schema-headers.js';
 import { type EvaluationLimits, limitsFor, type LoweredFilter } from '../../filter/ir.js';
 import { findFaultCause } from '../../filter/reference/fault-cause.js';
 import { RecordValues } from '../../filter/reference/record-values.js';
 import { readableJson } from '../../filter/typed-values.js';
+import type { Frame } from '../../segment/frame.js';
 import { textHeaders } from '../../segment/header-block.js';
 import { headersOf, type RecordParts } from '../../segment/record-parts.js';
 import type { SchemaInput } from '../../../api/scan-request.js';
@@ -32,6 +33,7 @@ import { type DeliveredRecord, partsOf } from '../pages/plain-page.js';
 import { planReading } from '../plan/plan-filter.js';
 import { planSchemas } from '../plan/plan-schemas.js';
 import type { FilterTextSpec, SchemaSpec } from '../plan/spec.js';
+import { msgpackJson } from './msgpack-json.js';
 import { withPaddedTimes } from './padded-times.js';
 
 /**
@@ -79,6 +81,18 @@ export interface ReadableKey {
   readonly window: KeyWindow | undefined;
 }
 
+/** Which parts of a record are needed. With `padsTimes`, fractions of times are padded to their type's precision. */
+export interface PartsToDecode {
+  readonly payload: boolean;
+  readonly key: boolean;
+  readonly padsTimes?: boolean;
+}
+
+export interface DecodedRecord {
+  readonly readable: Readable;
+  readonly key: ReadableKey | undefined;
+}
+
 const TAB = 0x09;
 const OPENING_BRACE = 0x7b;
 const SCHEMA_NAMES: readonly string[] = [SCHEMA_ID_KEY, ...Object.values(PAYLOAD_SCHEMA_HEADERS)];
@@ -122,6 +136,9 @@ export class RecordDecoder {
     // The reference decoder is slow, and most records don't need it.
     const own = mayBeJson ? jsonText(payload) : undefined;
     if (own !== undefined && payload[0] === OPENING_BRACE) return { json: own, isPlain: true, names: {} };
+    const isMsgpack = codec === 'msgpack' && !hasHeader(found, [CONTENT_TYPE_KEY]);
+    const direct = isMsgpack ? msgpackJson(payloadOf(found)!, this.decoderLimits) : undefined;
+    if (direct !== undefined) return { json: direct, isPlain: false, names: {} };
     const reading = this.readingOf(found).shown;
     const unpacked = reading.isUnpacked ? reading.payload! : undefined;
     const inside = mayBeJson && unpacked?.[0] === OPENING_BRACE ? jsonText(unpacked) : undefined;
@@ -212,8 +229,9 @@ export function windowedText(key: Uint8Array): ReadableKey | undefined {
   return { json: JSON.stringify(bufferOf(key).toString('utf8', 0, end)), window: windowOf(key.subarray(end)) };
 }
 
-/** Tests a header block, as Latin-1. False proves that no header names the payload's schema. */
-export function mayNameSchema(block: string): boolean {
+/** False proves that no header of the frame names the payload's schema. */
+export function mayNameSchema(bytes: Uint8Array, { headersStart, headersEnd }: Frame): boolean {
+  const block = Buffer.prototype.toString.call(bytes, 'latin1', headersStart, headersEnd) as string;
   return SCHEMA_NAMES.some((name) => block.includes(name));
 }
 

@@ -40,7 +40,7 @@ export class SelectedPrinter implements MatchPrinter {
     const { offset, frameStart, frameEnd } = frame;
     if (frame !== stored || frameEnd - frameStart > LINE_BYTES_MAX || json?.open(bytes, frame, true) !== true)
       return 'declined';
-    if (mayNameSchema(json.bytes.toString('latin1', frame.headersStart, frame.headersEnd))) return 'declined';
+    if (mayNameSchema(bytes, frame)) return 'declined';
     const found = splitDeliveredRecord({
       offset,
       format,
@@ -51,12 +51,7 @@ export class SelectedPrinter implements MatchPrinter {
     const row =
       json.findRow() ??
       new RecordRows(found, { payload: json.text, names: {}, key: undefined }, false).selected(fields);
-    // A line feed can only be space inside a list or an object.
-    const text = frameTail(
-      found,
-      row.map((value) => value?.replaceAll('\n', '')),
-      this.spec.selected!,
-    );
+    const text = frameTail(found, row, this.spec.selected!);
     if (text.length > printedBytesMax(frame)) return 'declined';
     writer.writeStandIn(bytes, frame, text);
     return 'printed';

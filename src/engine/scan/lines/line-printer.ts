@@ -1,25 +1,29 @@
 /**
- * Does a worker's part of `winnow grep` for the matches in a file or pipe: it drops those outside the time range, and
- * replaces each other match with the line that the command prints for it. So a page holds output that is ready to write.
+ * Does a worker's part of `winnow grep`: it drops the lines outside the time range, and replaces each other match with
+ * the line that `format-line.ts` defines. Where that line consists of the record's own bytes, they are copied. A page of
+ * a file then holds output that is ready to write. A match of a log keeps its offset and time, for the search's merge.
  *
- * A match that is *declined* is delivered as a record, and the command handles it with the reference decoder. Besides
- * odd records, each slice declines those that the command's messages depend on: its first match inside the time range,
- * its first outside, and the first that has a value for each printed field.
+ * A match that is *declined* is delivered as a record, and the command decodes and formats it. Besides odd records,
+ * each slice declines those that the command's messages depend on: its first match inside the time range, its first
+ * outside, and the first that has a value for each printed field.
  */
+import { Refusal } from '../../../core/error-codes.js';
 import { bufferOf } from '../../../core/record/buffer-of.js';
 import { compressionOf } from '../../../core/record/compression.js';
 import { escaped } from '../../../core/safe-text.js';
 import type { LoweredFilter } from '../../filter/ir.js';
+import { FrameWriter } from '../../rewrite/frame-writer.js';
 import { copyChunk } from '../../segment/copy-chunk.js';
 import { Frame } from '../../segment/frame.js';
-import type { Row } from '../count/row-text.js';
-import { noMisses, RecordRows } from '../count/row.js';
+import { type DecodedParts, noMisses, partsOfRow, RecordRows, type RowRecord } from '../count/row.js';
+import type { ScanDecoder } from '../count/scan-decoder.js';
+import { mayNameSchema } from '../describe/record-decoder.js';
 import type { LineFate, MatchPrinter } from '../output.js';
-import type { LinePrint, LineSpec, RowSpec } from '../plan/spec.js';
+import type { LinePrint, LineSpec } from '../plan/spec.js';
+import { csvValue, formatRecord, formatRow, partsToPrint } from './format-line.js';
 import { LINE_BYTES_MAX, printedBytesMax } from './limits.js';
-import { isInRange, parseLineTime } from './line-time.js';
+import { isInRange } from './line-time.js';
 import type { MatchJson } from './match-json.js';
-import { csvLine, objectLine } from './row-line.js';
 
 const LINE_FEED = 0x0a;
 const CARRIAGE_RETURN = 0x0d;
@@ -33,46 +37,56 @@ const MAY_NEED_ESCAPE = Uint8Array.from({ length: 256 }, (_, byte) =>
 
 /** Holds one line, in which a character may take three bytes. All scans of a thread share it. */
 let lineBuffer: Buffer | undefined;
+const writer = new FrameWriter();
 
 export class LinePrinter implements MatchPrinter {
-  readonly frame: Frame = new Frame();
+  readonly frame: Frame;
   bytes: Uint8Array;
   /** The time of the last match, or 0 if it has none. */
   timeUs = 0;
   private readonly spec: LineSpec;
   private readonly filter: LoweredFilter;
   private readonly json: MatchJson | undefined;
+  private readonly decoder: ScanDecoder;
+  /** Where the last line is in `bytes`, with its line feed. */
+  private readonly line = new Frame();
   private readonly out = (lineBuffer ??= Buffer.allocUnsafeSlow(3 * LINE_BYTES_MAX));
   private readonly words = new Int32Array(this.out.buffer);
-  /** What stands before each value of an object of `--select`. */
+  /** What stands before each value of `--select`. */
   private readonly heads: readonly Buffer[];
+  /** False once a record of a log was too large or needed a schema. The command would only decode the next ones again. */
+  private mayDecode: boolean;
   private hasMetInside = false;
   private hasMetOutside = false;
   /** The indexes of the printed fields that no match has had yet. */
   private unseen: number[];
 
-  constructor(spec: LineSpec, filter: LoweredFilter, json: MatchJson | undefined) {
+  constructor(spec: LineSpec, filter: LoweredFilter, json: MatchJson | undefined, decoder: ScanDecoder) {
     this.spec = spec;
     this.filter = filter;
     this.json = json;
     this.bytes = this.out;
-    this.heads = (spec.print?.names ?? []).map((name, at) => Buffer.from(`${at === 0 ? '{' : ','}${name}:`));
+    this.decoder = decoder;
+    this.frame = spec.isLog === true ? writer.frame : this.line;
+    this.mayDecode = filter.codec !== 'headers_only' && decoder.format !== 'ndjson';
+    const { names = [], form } = spec.print ?? {};
+    this.heads = names.map((name, at) =>
+      Buffer.from(form === 'csv' ? (at === 0 ? '' : ',') : `${at === 0 ? '{' : ','}${name}:`),
+    );
     this.unseen = [...(spec.print?.rows?.fields.keys() ?? [])];
   }
 
   take(bytes: Uint8Array, frame: Frame, storedBytes: Uint8Array, stored: Frame): LineFate {
-    const { times, print, isAvro } = this.spec;
+    const { times, print, isAvro, isLog } = this.spec;
     const { json } = this;
+    if (frame.frameEnd - frame.frameStart > LINE_BYTES_MAX) return 'declined';
+    if (isLog === true) return this.takeRecord(print!, bytes, frame, frame === stored);
     // The decoder would strip the first of two carriage returns too.
-    if (
-      frame.frameEnd - frame.frameStart > LINE_BYTES_MAX ||
-      (!isAvro && bytes[frame.payloadEnd - 1] === CARRIAGE_RETURN)
-    )
-      return 'declined';
+    if (!isAvro && bytes[frame.payloadEnd - 1] === CARRIAGE_RETURN) return 'declined';
     const isCopied = print?.form === 'payload' && !isAvro;
     if ((times !== undefined || !isCopied) && json?.open(bytes, frame, frame === stored) !== true) return 'declined';
     if (times !== undefined) {
-      const timeUs = parseLineTime(json!.findTime());
+      const timeUs = json!.findTime();
       this.timeUs = timeUs ?? 0;
       if (timeUs === undefined && (times.sinceUs ?? times.untilUs) !== undefined) return 'declined';
       if (!isInRange(times, this.timeUs)) {
@@ -84,11 +98,60 @@ export class LinePrinter implements MatchPrinter {
     const isFirst = !this.hasMetInside;
     this.hasMetInside = true;
     if (print === undefined) return isFirst ? 'declined' : 'inside';
-    this.frame.offset = frame.offset;
+    this.line.offset = frame.offset;
     const isPrinted = isCopied
       ? this.copyLine(bytes, frame, storedBytes[stored.payloadEnd] === CARRIAGE_RETURN, frame === stored)
       : this.print(print, bytes, frame);
     return isPrinted && !isFirst ? 'printed' : 'declined';
+  }
+
+  /** Replaces a match of a log with a record that has the same offset and time, and the line as its payload. */
+  private takeRecord(print: LinePrint, bytes: Uint8Array, frame: Frame, isAsStored: boolean): LineFate {
+    let text: string | Uint8Array | undefined;
+    try {
+      text = this.mayDecode ? this.printRecord(print, bytes, frame, isAsStored) : undefined;
+    } catch (thrown) {
+      if (!(thrown instanceof Refusal)) throw thrown;
+      this.mayDecode = false;
+    }
+    if (text === undefined) return 'declined';
+    if (text.length > printedBytesMax(frame)) this.mayDecode = false;
+    const isFirst = !this.hasMetInside;
+    this.hasMetInside = true;
+    if (isFirst || !this.mayDecode) return 'declined';
+    writer.writeStandIn(bytes, frame, text);
+    this.bytes = writer.out.bytes;
+    return 'printed';
+  }
+
+  /** Returns the line without its line feed, or undefined to decline the record. */
+  private printRecord(
+    print: LinePrint,
+    bytes: Uint8Array,
+    frame: Frame,
+    isAsStored: boolean,
+  ): string | Uint8Array | undefined {
+    const { decoder, json } = this;
+    const { form, rows } = print;
+    const { payloadStart, payloadEnd } = frame;
+    const mayBeJson =
+      payloadEnd > payloadStart && this.isJsonObject(bytes[payloadStart]!) && !mayNameSchema(bytes, frame);
+    if (mayBeJson && form === 'payload') return bytes.subarray(payloadStart, payloadEnd);
+    const isOpen = mayBeJson && json?.open(bytes, frame, isAsStored) === true;
+    if (isOpen && this.mayCopyRow(json))
+      return this.copyRow(print, json, frame) ? this.out.subarray(0, this.line.frameEnd - 1) : undefined;
+    const found = decoder.copyRecord(bytes, frame)!;
+    const parts = rows ? partsOfRow(rows.fields, rows.padsTimes) : partsToPrint(print, found, decoder.decoder);
+    const decoded = decoder.decode(found, isOpen ? { ...parts, payload: false } : parts, false);
+    this.mayDecode = typeof decoded !== 'string';
+    if (typeof decoded === 'string') return undefined;
+    const { key, readable: ofDecoder } = decoded;
+    const readable = isOpen ? { json: json.text, isPlain: true, names: {} } : ofDecoder;
+    const { json: payload, names } = readable;
+    // The command reports a payload that names a schema and doesn't decode. Such a payload may still unpack to text.
+    if ((names.schema_id ?? names.schema_guid) !== undefined && (payload ?? '"').startsWith('"')) return undefined;
+    if (rows === undefined) return formatRecord(print, found, { readable, key });
+    return payload === undefined ? undefined : this.cutRow(print, found, { payload, names, key: key?.json });
   }
 
   /** Prints a line as it is. SAFETY: the command sends only lines that end in a line feed. */
@@ -108,38 +171,51 @@ export class LinePrinter implements MatchPrinter {
   private isReadable(bytes: Uint8Array, start: number, end: number, hasReturn: boolean): boolean {
     const { codec, schemaRefs } = this.filter;
     const first = bytes[start]!;
-    const isJson = codec === 'auto' || codec === 'json';
-    if (isJson && first === OPENING_BRACE) return true;
+    if (this.isJsonObject(first)) return true;
+    const mayBeJson = codec === 'auto' || codec === 'json';
     const isText =
-      codec === 'text' || (isJson && first >= 0x20 && first < 0x7f && !hasReturn && schemaRefs.length === 0);
+      codec === 'text' || (mayBeJson && first >= 0x20 && first < 0x7f && !hasReturn && schemaRefs.length === 0);
     return isText && compressionOf(bytes, start, end) === undefined;
   }
 
-  private print({ form, rows, names, isVerbatim }: LinePrint, bytes: Uint8Array, frame: Frame): boolean {
+  private isJsonObject(first: number): boolean {
+    return first === OPENING_BRACE && (this.filter.codec === 'auto' || this.filter.codec === 'json');
+  }
+
+  private print(print: LinePrint, bytes: Uint8Array, frame: Frame): boolean {
     const json = this.json!;
-    if (form === 'nothing') return this.pointAt(this.out, 0, 0);
-    if (form === 'payload') return this.endLine(json.bytes.copy(this.out, 0, json.start, json.end));
-    if (form === 'json') return this.printMembers(json, frame);
-    if (form === 'object' && json.hasFieldSlots && !this.unseen.some(this.hasValue)) return this.copyRow(json, frame);
-    const row = json.findRow() ?? this.cutRow(rows!, bytes, frame);
-    if (row === undefined || (this.unseen.length > 0 && this.showsNewField(row))) return false;
-    return this.printText(form === 'csv' ? `${csvLine(row, isVerbatim)}\r\n` : `${objectLine(names, row)}\n`, frame);
+    if (print.form === 'nothing') return this.pointAt(this.out, 0, 0);
+    if (print.form === 'payload') return this.endLine(json.bytes.copy(this.out, 0, json.start, json.end));
+    if (print.form === 'json') return this.printMembers(json, frame);
+    if (this.mayCopyRow(json)) return this.copyRow(print, json, frame);
+    const { offset, payloadStart, payloadEnd } = frame;
+    const payload = bufferOf(bytes.subarray(payloadStart, payloadEnd));
+    const found = { payload, line: offset, offset, ...(this.spec.isAvro && { schemas: [] }) };
+    const text = this.cutRow(print, found, { payload: json.text, names: { schema: json.schemaName }, key: undefined });
+    return text !== undefined && this.printText(text, frame);
+  }
+
+  private mayCopyRow(json: MatchJson): boolean {
+    return json.hasFieldSlots && !this.unseen.some(this.hasValue);
   }
 
   private readonly hasValue = (field: number): boolean => this.json!.hasValue(field);
 
-  /** Prints what `objectLine` would, without making strings. */
-  private copyRow(json: MatchJson, frame: Frame): boolean {
+  /** Prints what `formatRow` would, without making strings. */
+  private copyRow({ form, isVerbatim }: LinePrint, json: MatchJson, frame: Frame): boolean {
     const { out, heads } = this;
     const lengthMax = printedBytesMax(frame);
     let length = 0;
     for (let field = 0; field < heads.length; field++) {
       const head = heads[field]!;
-      // SAFETY: no value is longer than the record, so `out` has room for one more.
+      // SAFETY: a value that doesn't fit in `out` is cut off, and `length` then exceeds this limit.
       if (length + head.length > lengthMax) return false;
-      length = json.copyValue(field, out, copyChunk(head, 0, head.length, out, length));
+      length = copyChunk(head, 0, head.length, out, length);
+      const end = form === 'csv' ? json.copyCell(field, out, length) : json.copyValue(field, out, length);
+      length = end >= 0 ? end : length + out.write(csvValue(json.findField(field), isVerbatim), length);
     }
-    return length <= lengthMax && this.endLine(length, CLOSING_BRACE);
+    if (length === 0) length = out.write('""');
+    return length <= lengthMax && this.endLine(length, form === 'csv' ? CARRIAGE_RETURN : CLOSING_BRACE);
   }
 
   /** Prints the end of an object of `--json`. The command puts the file and the line number in front. */
@@ -149,7 +225,7 @@ export class LinePrinter implements MatchPrinter {
     let length = 0;
     for (; length < head.length; length++) this.out[length] = head.charCodeAt(length);
     length += bytes.copy(this.out, length, start, end);
-    if (this.mayNeedEscape(length)) return this.printText(`${head}${escaped(json.text)}}\n`, frame);
+    if (this.mayNeedEscape(length)) return this.printText(`${head}${escaped(json.text)}}`, frame);
     return this.endLine(length, CLOSING_BRACE);
   }
 
@@ -165,25 +241,19 @@ export class LinePrinter implements MatchPrinter {
     return false;
   }
 
-  /** Returns undefined if a value is missing for a reason that the command reports. */
-  private cutRow(rows: RowSpec, bytes: Uint8Array, { offset, payloadStart, payloadEnd }: Frame): Row | undefined {
-    const { text, schemaName } = this.json!;
-    const payload = bufferOf(bytes.subarray(payloadStart, payloadEnd));
-    const found = { payload, line: offset, offset, ...(this.spec.isAvro && { schemas: [] }) };
+  /** Returns undefined if the row has a field for the first time, or lacks one for a reason that the command reports. */
+  private cutRow(print: LinePrint, found: RowRecord, parts: DecodedParts): string | undefined {
+    const rows = print.rows!;
     const misses = noMisses(rows);
-    const parts = { payload: text, names: { schema: schemaName }, key: undefined };
     const row = new RecordRows(found, parts, rows.padsTimes).selected(rows.fields, misses);
-    return misses.some(({ packed }) => packed > 0) ? undefined : row;
-  }
-
-  private showsNewField(row: Row): boolean {
-    if (this.unseen.every((at) => row[at] === undefined)) return false;
+    const unseenBefore = this.unseen.length;
     this.unseen = this.unseen.filter((at) => row[at] === undefined);
-    return true;
+    const isReported = this.unseen.length < unseenBefore || misses.some(({ packed, dotted }) => packed + dotted > 0);
+    return isReported ? undefined : formatRow(print, row);
   }
 
   private printText(text: string, frame: Frame): boolean {
-    return text.length <= printedBytesMax(frame) && this.pointAt(this.out, 0, this.out.write(text));
+    return text.length < printedBytesMax(frame) && this.endLine(this.out.write(text));
   }
 
   /** Ends the `length` bytes in `out` with the byte `last`, if given, and a line feed. */
@@ -195,8 +265,8 @@ export class LinePrinter implements MatchPrinter {
 
   private pointAt(bytes: Uint8Array, start: number, end: number): true {
     this.bytes = bytes;
-    this.frame.frameStart = start;
-    this.frame.frameEnd = end;
+    this.line.frameStart = start;
+    this.line.frameEnd = end;
     return true;
   }
 }

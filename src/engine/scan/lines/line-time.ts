@@ -13,31 +13,46 @@ const LOG_TIME = /^(\d{4})[-/](\d\d)[-/](\d\d)[T ]([\d:]{8})(?:[.,](\d+))? ?(?:Z
 const ACCESS_TIME = /^\[?(\d\d)\/(\w{3})\/(\d{4}):([^\]]+)\]?$/;
 const MONTHS = ['Jan', 'Feb', 'Mar', 'Apr', 'May', 'Jun', 'Jul', 'Aug', 'Sep', 'Oct', 'Nov', 'Dec'];
 
-/** A JSON string with a date of this century, then a time of day from `CLOCK_AT` on, and then any zone. */
-const DATE_AND_CLOCK = /^"20\d\d.\d\d.\d\d.(?:[01]\d|2[0-3]):[0-5]\d:[0-5]\d(?:[.,]\d{1,9})?(?![\d.,\\])/y;
+/** The start of a JSON string with a date of this century. The time of day follows from `CLOCK_AT` on. */
+const DATE = /^"20\d\d[ -~]\d\d[ -~]\d\d[ -~]$/;
 const CLOCK_AT = 12;
-const FRACTION_AT = 21;
+const ZONE = /^[^\d.,\\]/;
 
-/** The date and the zone of the last time that matched `DATE_AND_CLOCK`, and when that day began. */
-const lastDay = { date: '', zone: '', startUs: undefined as number | undefined };
+const COMMA = 0x2c;
+const DOT = 0x2e;
+const ZERO = 0x30;
+const COLON = 0x3a;
+
+/** The text before and after the time of day in the last time that had both, and when that day began. */
+let lastDay = { date: '', zone: '', startUs: undefined as number | undefined };
 
 /** Reads a JSON value. Returns microseconds since 1970, or undefined if it is no time. */
 export function parseLineTime(json: string = ''): number | undefined {
-  DATE_AND_CLOCK.lastIndex = 0;
-  if (!DATE_AND_CLOCK.test(json)) return parseMicros(json);
-  // PERF: neighbouring lines mostly have the same date and zone, so only their time of day is read.
-  const zoneAt = DATE_AND_CLOCK.lastIndex;
-  const date = json.slice(0, CLOCK_AT);
-  const zone = json.slice(zoneAt);
-  if (date !== lastDay.date || zone !== lastDay.zone)
-    Object.assign(lastDay, { date, zone, startUs: parseMicros(`${date}00:00:00${zone}`) });
-  if (lastDay.startUs === undefined) return undefined;
-  let sinceStart = 0;
-  for (let at = CLOCK_AT; at < FRACTION_AT; at += 3)
-    sinceStart = sinceStart * 60 + digitAt(json, at) * 10 + digitAt(json, at + 1);
-  for (let at = FRACTION_AT; at < FRACTION_AT + 6; at++)
-    sinceStart = sinceStart * 10 + (at < zoneAt ? digitAt(json, at) : 0);
-  return lastDay.startUs + sinceStart;
+  const bytes = Buffer.from(json);
+  return readLineTime(bytes, 0, bytes.length);
+}
+
+/** PERF: neighbouring lines mostly have the same date and zone, so only their time of day is read, from the bytes. */
+export function readLineTime(bytes: Buffer, start: number, end: number): number | undefined {
+  const milliseconds = end - start === 13 ? numberAt(bytes, start, 13) : NaN;
+  if (milliseconds >= 0) return milliseconds * 1000;
+  const clockAt = start + CLOCK_AT;
+  let zoneAt = clockAt + 8;
+  let micros = secondsAt(bytes, clockAt) * 1e6;
+  if (bytes[zoneAt] === DOT || bytes[zoneAt] === COMMA) {
+    const first = ++zoneAt;
+    while (zoneAt < first + 9 && numberAt(bytes, zoneAt, 1) >= 0) zoneAt++;
+    if (zoneAt === first) micros = NaN;
+    for (let at = first, weight = 1e5; at < zoneAt && weight >= 1; at++, weight /= 10)
+      micros += (bytes[at]! - ZERO) * weight;
+  }
+  if (!(micros >= 0 && zoneAt < end)) return parseMicros(bytes.toString('utf8', start, end));
+  if (!isTextAt(lastDay.date, bytes, start, clockAt) || !isTextAt(lastDay.zone, bytes, zoneAt, end)) {
+    const [date, zone] = [bytes.toString('utf8', start, clockAt), bytes.toString('utf8', zoneAt, end)];
+    if (!DATE.test(date) || !ZONE.test(zone)) return parseMicros(bytes.toString('utf8', start, end));
+    lastDay = { date, zone, startUs: parseMicros(`${date}00:00:00${zone}`) };
+  }
+  return lastDay.startUs === undefined ? undefined : lastDay.startUs + micros;
 }
 
 export function isInRange(
@@ -47,8 +62,31 @@ export function isInRange(
   return timeUs >= sinceUs && timeUs < untilUs;
 }
 
-function digitAt(text: string, at: number): number {
-  return text.charCodeAt(at) - 0x30;
+/** Reads `HH:MM:SS`. Returns NaN for anything else. */
+function secondsAt(bytes: Buffer, at: number): number {
+  const hours = numberAt(bytes, at, 2);
+  const minutes = numberAt(bytes, at + 3, 2);
+  const seconds = numberAt(bytes, at + 6, 2);
+  const isClock = hours < 24 && minutes < 60 && seconds < 60 && bytes[at + 2] === COLON && bytes[at + 5] === COLON;
+  return isClock ? hours * 3600 + minutes * 60 + seconds : NaN;
+}
+
+/** Reads `count` digits. Returns NaN if a byte is no digit. */
+function numberAt(bytes: Buffer, start: number, count: number): number {
+  let number = 0;
+  for (let at = start; at < start + count; at++) {
+    const digit = bytes[at]! - ZERO;
+    if (!(digit >= 0 && digit <= 9)) return NaN;
+    number = number * 10 + digit;
+  }
+  return number;
+}
+
+/** `text` must be ASCII to be found. */
+function isTextAt(text: string, bytes: Buffer, start: number, end: number): boolean {
+  if (text.length !== end - start) return false;
+  for (let at = start; at < end; at++) if (bytes[at] !== text.charCodeAt(at - start)) return false;
+  return true;
 }
 
 function parseMicros(json: string): number | undefined {

@@ -33,8 +33,12 @@ import { hasSlot } from '../count/slot-rows.js';
 import type { LineSpec } from '../plan/spec.js';
 import { AvroJson } from './avro-json.js';
 import { LINE_BYTES_MAX, printedBytesMax } from './limits.js';
+import { parseLineTime, readLineTime } from './line-time.js';
 
+const COMMA = 0x2c;
+const SEMICOLON = 0x3b;
 const OPENING_BRACE = 0x7b;
+const STARTS_WORD = Uint8Array.from({ length: 256 }, (_, byte) => Number(/\w/.test(String.fromCharCode(byte))));
 
 /** Avro's single-object encoding: two marker bytes and the schema's fingerprint (`cli/input/avro-file.ts`). */
 const AVRO_PREFIX_BYTES = 10;
@@ -47,8 +51,8 @@ export function createLineReader(filter: LoweredFilter, spec: LineSpec): Lowered
   const { codec, readerSchema } = filter;
   if (spec.isAvro)
     return (codec === 'auto' || codec === 'avro') && readerSchema === undefined ? readerOf(filter, []) : undefined;
-  if ((codec !== 'auto' && codec !== 'json') || (spec.times === undefined && spec.print?.form === 'payload'))
-    return undefined;
+  const isCopied = spec.times === undefined && (spec.print?.form === 'payload' || spec.print?.form === 'stored');
+  if ((codec !== 'auto' && codec !== 'json') || isCopied) return undefined;
   // `auto` also takes `NaN` and `Infinity`, which aren't printed as they are stored.
   return readerOf({ ...filter, codec: 'json' }, [...(spec.times ? [spec.times.path] : []), ...slotPathsOf(spec)]);
 }
@@ -70,7 +74,7 @@ function slotPathsOf({ print, isAvro }: LineSpec): Path[] {
 }
 
 export class MatchJson {
-  /** After `open`, the JSON is `bytes` from `start` to `end`. It may still have tabs and carriage returns as space. */
+  /** After `open`, the JSON is `bytes` from `start` to `end`. It may still have tabs and line ends as space. */
   bytes: Buffer = Buffer.alloc(0);
   start = 0;
   end = 0;
@@ -109,11 +113,8 @@ export class MatchJson {
     const { avro, payload } = this;
     const { record } = payload.source;
     const { payloadStart, payloadEnd } = frame;
-    if (
-      avro === undefined &&
-      (record.bytes[record.payloadStart] !== OPENING_BRACE || bytes[payloadStart] !== OPENING_BRACE)
-    )
-      return false;
+    const isObject = record.bytes[record.payloadStart] === OPENING_BRACE && bytes[payloadStart] === OPENING_BRACE;
+    if (payloadEnd === payloadStart || (avro === undefined && !isObject)) return false;
     // The prefilter adapts to how many payloads the filter reads, so this read must not count.
     const { payloadReads } = record;
     const reason = this.whole.read();
@@ -139,9 +140,13 @@ export class MatchJson {
     return (this.decoded ??= this.textBetween(this.start, this.end));
   }
 
-  /** Returns the JSON of the field with the line's time. */
-  findTime(): string | undefined {
-    return this.hasSlots ? this.valueIn(this.time!) : textAt(this.text, this.spec.times!.path);
+  /** Returns the line's time in microseconds, or undefined if its field has none. */
+  findTime(): number | undefined {
+    if (!this.hasSlots) return parseLineTime(textAt(this.text, this.spec.times!.path));
+    const { slots, index } = this.time!;
+    const quote = quoteBytesOf(slots.kinds[index]!);
+    if (quote < 0) return undefined;
+    return readLineTime(this.bytes, slots.starts[index]! - quote, slots.ends[index]! + quote);
   }
 
   /** Returns the printed fields' values, or undefined if they must be cut out of `text`. */
@@ -163,11 +168,30 @@ export class MatchJson {
   copyValue(field: number, out: Buffer, to: number): number {
     const reader = this.fields[field]!;
     const { slots, index } = reader;
-    const kind = slots.kinds[index]!;
-    if (kind <= SLOT_TRUE || kind >= SLOT_ARRAY) return to + out.write(this.valueIn(reader) ?? 'null', to);
-    const quote = kind >= SLOT_STRING ? 1 : 0;
+    const quote = quoteBytesOf(slots.kinds[index]!);
+    if (quote < 0) return to + out.write(this.valueIn(reader) ?? 'null', to);
     const start = slots.starts[index]! - quote;
     return copyChunk(this.bytes, start, slots.ends[index]! + quote - start, out, to);
+  }
+
+  /** Like `copyValue`, for a cell of CSV. Returns −1 unless it is a number or a word, which need no quotes or guard. */
+  copyCell(field: number, out: Buffer, to: number): number {
+    const { slots, index } = this.fields[field]!;
+    const { bytes } = this;
+    const kind = slots.kinds[index]!;
+    const start = slots.starts[index]!;
+    const end = slots.ends[index]!;
+    if (quoteBytesOf(kind) !== 0 && !(kind === SLOT_STRING && STARTS_WORD[bytes[start]!] === 1)) return -1;
+    for (let at = start; at < end; at++) {
+      if (bytes[at] === COMMA || bytes[at] === SEMICOLON) return -1;
+      out[to + at - start] = bytes[at]!;
+    }
+    return to + end - start;
+  }
+
+  /** Returns the JSON of a printed field. */
+  findField(field: number): string | undefined {
+    return this.valueIn(this.fields[field]!);
   }
 
   hasValue(field: number): boolean {
@@ -204,6 +228,11 @@ export class MatchJson {
 
   private textBetween(start: number, end: number): string {
     const text = this.bytes.toString(undefined, start, end);
-    return text.includes('\t') || text.includes('\r') ? text.replaceAll(/[\t\r]/g, '') : text;
+    return text.includes('\t') || text.includes('\r') || text.includes('\n') ? text.replaceAll(/[\t\r\n]/g, '') : text;
   }
+}
+
+/** The length of the quote around a slot's range: 1 for a string and 0 for a number. It is −1 for other kinds. */
+function quoteBytesOf(kind: number): number {
+  return kind <= SLOT_TRUE || kind >= SLOT_ARRAY ? -1 : kind >= SLOT_STRING ? 1 : 0;
 }

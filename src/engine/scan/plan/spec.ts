@@ -163,10 +163,12 @@ export interface RowSpec {
   readonly each?: readonly RowField[] | undefined;
 }
 
-/** Says how workers print the matches of `winnow grep` in a file or pipe (`scan/lines/`), or those of a `select`. */
+/** Says how workers print the matches of `winnow grep` (`scan/lines/`), or those of a `select`. */
 export interface LineSpec {
-  /** True for the records of an Avro container file. Otherwise they are lines, each of which ends in a line feed. */
+  /** True for the records of an Avro container file. */
   readonly isAvro: boolean;
+  /** True for the records of a topic or segment. If neither is set, they are lines that each end in a line feed. */
+  readonly isLog?: boolean;
   readonly times?: LineTimes | undefined;
   /** Without it, matches are counted if the scan has `countBy`, and otherwise delivered. */
   readonly print?: LinePrint | undefined;
@@ -189,8 +191,10 @@ export interface LineTimes {
 }
 
 export interface LinePrint {
-  /** `json` is the form of `--json`. `object` and `csv` have the fields of `rows`. */
-  readonly form: 'nothing' | 'payload' | 'json' | 'object' | 'csv';
+  /** `stored` never decodes a payload. `json` is the form of `--json`. `object` and `csv` have the fields of `rows`. */
+  readonly form: 'nothing' | 'stored' | 'payload' | 'json' | 'object' | 'csv';
+  /** True for `--raw`. */
+  readonly hasRaw?: boolean | undefined;
   readonly rows?: RowSpec | undefined;
   /** The names of those fields, as JSON strings. */
   readonly names: readonly string[];
