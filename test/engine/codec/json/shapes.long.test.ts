@@ -4,6 +4,7 @@ import { runShapeDifferential, ShapeReader } from '../../../support/codec/shape-
 import { eventsDataset } from '../../../support/datasets/events.js';
 import { orbitDataset } from '../../../support/datasets/orbit.js';
 import { ORDERS } from '../../../support/datasets/orders.js';
+import { Random } from '../../../support/datasets/random.js';
 import { webhooksDataset } from '../../../support/datasets/webhooks.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../../../support/fuzz-mode.js';
 import { newKernel } from '../../../support/kernel.js';
@@ -68,6 +69,21 @@ describe('the JSON shape cache', FUZZ_SUITE, () => {
     ['many kinds of event without optional members', eventsDataset({ absentShare: 0 }), 2000],
   ])('keeps filling the slots of %s', (_, dataset, count) => {
     expect(countHits(new ShapeReader(kernel, [['id']]), count, textsOf(dataset))[0]).toBe(count);
+  });
+
+  it.each([
+    ['long texts', 'label', 'a text much longer than its key'],
+    ['keys with a long common prefix', 'resource.attributes.k8s.pod.labels.', 'a text'],
+  ])('pauses for members that are mostly absent and have %s', (_, prefix, value) => {
+    const reader = new ShapeReader(kernel, [['id']]);
+    const random = new Random();
+    function labels(index) {
+      random.place(1, index);
+      const keys = Array.from({ length: 40 }, (_key, key) => `${prefix}${key}`).filter(() => random.below(3) === 0);
+      return JSON.stringify(Object.fromEntries(keys.map((key) => [key, value])));
+    }
+    countHits(reader, 2000, labels);
+    expect(countHits(reader, 10, labels)).toEqual([0, 0]);
   });
 
   it('pauses for many kinds of event with optional members, and forgets them when the topic changes', () => {

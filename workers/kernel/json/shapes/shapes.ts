@@ -41,6 +41,7 @@ import {
   createStep,
   FIRST_STEP,
   generation,
+  hasHead,
   hasText,
   KIND,
   LENGTH,
@@ -67,19 +68,21 @@ const HITS: usize = 20;
 // figures were fitted to timings, so that the sum exceeds the cost of the bitmaps for data on which the cache is slower.
 
 const STEP_COST: u32 = 7;
-/** The processor mispredicts a branch, and then each alternative is compared. */
-const WRONG_PREDICTION_COST: u32 = 16;
-/** If the right step has another kind than the predicted one, the processor mispredicts more branches. */
-const WRONG_KIND_COST: u32 = 60;
+/** The processor mispredicts several branches, and then each alternative is compared. */
+const WRONG_PREDICTION_COST: u32 = 70;
 const ALTERNATIVE_COST: u32 = 2;
 /** An alternative that comes later in its list than this is rarely in the processor's first cache, and costs more. */
 const NEAR_ALTERNATIVES: u32 = 12;
 const FAR_ALTERNATIVE_COST: u32 = 18;
+/** A wrong alternative with the right first 16 bytes is compared further, as for keys with a long common prefix. */
+const SIMILAR_ALTERNATIVE_COST: u32 = 8;
 const UNUSUAL_SCALAR_COST: u32 = 24;
 const STRING_TURN_COST: u32 = 4;
 const LEARNING_COST: u32 = 128;
 /** What the bitmaps cost for a payload, besides its bytes. */
 const BITMAPS_START_COST: u32 = 32;
+/** What it costs for each step to find the wanted values in the bitmaps, but no more than making the bitmaps does. */
+const BITMAPS_SEARCH_COST: u32 = 16;
 
 /** The loss at which a pause begins. It pays for learning 2,000 steps, and is about 0.15 ms. */
 const LOSS_MAX: i32 = 256 * 1024;
@@ -100,8 +103,9 @@ let lastStep: usize = 0;
 let stoppedAt: usize = 0;
 /** For UNUSUAL_SCALAR, where the text of `lastStep` is in the payload. */
 let lastText: usize = 0;
-/** The cost of the current payload so far. */
+/** The cost of the current payload so far, and the number of its steps. */
 let cost: u32 = 0;
+let stepCount: u32 = 0;
 
 /**
  * True if `start`…`end`, which begins with an opening bracket, is certainly valid and no deeper than `depthMax`. If
@@ -117,8 +121,8 @@ export function hasKnownShape(state: usize, start: usize, end: usize, depthMax: 
   if (length > PAYLOAD_BYTES_MAX) return false;
   if (load<u64>(state, GENERATION) != generation) startAfresh(state, wantsSlots);
   const isValid = inline.always(validate(load<usize>(state, START), start, end, depthMax));
-  // Finding the wanted values in the bitmaps costs up to half as much as making them.
-  const saved = isValid ? BITMAPS_START_COST + length + (wantsSlots ? length / 2 : 0) : 0;
+  const searchCost = wantsSlots ? min(stepCount * BITMAPS_SEARCH_COST, length) : 0;
+  const saved = isValid ? BITMAPS_START_COST + length + searchCost : 0;
   let loss = max(load<i32>(state, LOSS) + <i32>(cost + stringTurns * STRING_TURN_COST - saved), 0);
   if (loss > LOSS_MAX) {
     store<i32>(state, <i32>min(<u64>loss * PAUSE_FACTOR, <u64>i32.MAX_VALUE), PAUSE_BYTES);
@@ -141,7 +145,7 @@ function startAfresh(state: usize, wantsSlots: bool): void {
 /** Runs `followSteps`, and handles what that stops at: it learns an unknown step, or parses an unusual scalar. */
 function validate(step: usize, at: usize, end: usize, depthMax: i32): bool {
   const costMax = <u32>LOSS_MAX + 2 * <u32>(end - at);
-  cost = 0;
+  cost = stepCount = 0;
   resetStrings();
   resetVisits();
   while (true) {
@@ -186,11 +190,11 @@ function followSteps(previous: usize, at: usize, end: usize): u32 {
   const backslashes = v128.load(BACKSLASHES);
   const digitShift = v128.load(DIGIT_SHIFT);
   const digitBound = v128.load(DIGIT_BOUND);
-  let spent: u32 = 0;
+  let steps: u32 = 0;
   let stop = PAST_PAYLOAD;
   while (at < end) {
     const step = load<usize>(previous, PREDICTED);
-    spent += STEP_COST;
+    steps++;
     if (inline.always(hasText(step, at))) {
       const kind = load<u32>(step, KIND);
       let scalar = at + load<usize>(step, LENGTH);
@@ -236,21 +240,27 @@ function followSteps(previous: usize, at: usize, end: usize): u32 {
         break;
       }
     }
-    spent += WRONG_PREDICTION_COST;
+    steps--;
+    let spent = WRONG_PREDICTION_COST;
     let other = load<usize>(load<usize>(previous, TARGET), FIRST_STEP);
     for (let tried: u32 = 0; other != 0; other = load<usize>(other, ALTERNATIVE)) {
       spent += select(ALTERNATIVE_COST, FAR_ALTERNATIVE_COST, tried++ < NEAR_ALTERNATIVES);
-      if (!inline.always(hasText(other, at))) continue;
+      if (!inline.always(hasHead(other, at))) continue;
+      if (!inline.always(hasText(other, at))) {
+        spent += SIMILAR_ALTERNATIVE_COST;
+        continue;
+      }
       if (inline.always(suitsValue(load<u32>(other, KIND), load<u8>(at + load<usize>(other, LENGTH))))) break;
     }
+    cost += spent;
     if (other == 0) {
       stop = UNKNOWN_STEP;
       break;
     }
-    spent += select(0, WRONG_KIND_COST, load<u32>(other, KIND) == load<u32>(step, KIND));
     store<u32>(previous, other, PREDICTED);
   }
-  cost += spent;
+  cost += steps * STEP_COST;
+  stepCount += steps;
   lastStep = previous;
   stoppedAt = at;
   return stop;

@@ -148,13 +148,18 @@ export function findPath(parent: usize, node: usize, index: i32, keyHash: u32): 
  * True if the bytes at `at` begin with the step's text. May read past the payload, by at most the text's length + 16.
  */
 export function hasText(step: usize, at: usize): bool {
-  const equal = i8x16.bitmask(i8x16.eq(v128.load(at), v128.load(step, TEXT)));
-  if ((equal | load<i32>(step, PADDING)) != 0xffff) return false;
+  if (!inline.always(hasHead(step, at))) return false;
   // The rest is compared backwards, so that the last block ends with the text.
   for (let rest = load<i32>(step, LENGTH) - 16; rest > 0; rest -= 16) {
     if (v128.any_true(v128.xor(v128.load(at + <usize>rest), v128.load(step + <usize>rest, TEXT)))) return false;
   }
   return true;
+}
+
+/** Like `hasText`, but for the first 16 bytes of the text. */
+export function hasHead(step: usize, at: usize): bool {
+  const equal = i8x16.bitmask(i8x16.eq(v128.load(at), v128.load(step, TEXT)));
+  return (equal | load<i32>(step, PADDING)) == 0xffff;
 }
 
 /**
