@@ -1,4 +1,5 @@
 /** The files that the features read. Each is written when a feature first needs it. */
+import { hash } from 'node:crypto';
 import { closeSync, mkdirSync, openSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { crc32, deflateRawSync, gzipSync, zstdCompressSync } from 'node:zlib';
@@ -7,6 +8,7 @@ import { eventsDataset } from '../../test/support/datasets/events.js';
 import { encodeCbor } from '../../test/support/datasets/orbit-codecs.js';
 import { type Order, ORDER_SCHEMAS, orderAt } from '../../test/support/datasets/orders.js';
 import { kafkaBatch, type KafkaBatchInput, varint } from '../../test/support/kafka/kafka-writer.js';
+import { encodeIggySegment } from '../../test/support/segment/iggy-frames.js';
 import { writeUnlessKept } from '../support/data-folder.js';
 
 /** Returns the path of a file or folder in `folder` that holds so many records. */
@@ -94,6 +96,20 @@ export const IDS = defineInput('ids-#.txt', (path, records) =>
     chunksOf(records, 100).map(([first]) => `${orderAt(first!).id}\n`),
   ),
 );
+
+/** An Iggy segment whose records have random ids of 128 bits, as Iggy gives them, and no headers. */
+export const IGGY_SEGMENT = defineInput('orders-#.iggy.log', (path, records) => {
+  const recordAt = (offset: number) => {
+    const order = orderAt(offset);
+    const timestamp = BigInt(Date.parse(order.created_at)) * 1000n;
+    const id = BigInt(`0x${hash('md5', order.id)}`);
+    return { offset, id, timestamp, originTimestamp: timestamp, payload: Buffer.from(JSON.stringify(order)) };
+  };
+  writeParts(
+    path,
+    chunksOf(records, 1000).map((offsets) => encodeIggySegment(offsets.map(recordAt))),
+  );
+});
 
 function avroInput(codec: string, compress: (block: Buffer) => Buffer): Input {
   const sync = Buffer.alloc(16, 0xa5);

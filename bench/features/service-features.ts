@@ -2,7 +2,7 @@
 import { BARE_NODE } from './commands.js';
 import { warmDuckdb } from './duckdb.js';
 import { type Comparison, type Feature, goals, type Job, sameFirstColumn, sameLineCount } from './feature.js';
-import { EVENTS, type Input, LINES, REQUESTS, TOPICS } from './inputs.js';
+import { EVENTS, IGGY_SEGMENT, type Input, LINES, REQUESTS, TOPICS } from './inputs.js';
 import { cel, firstScan, sample, scan, search } from './requests.js';
 import { searchView } from './views.js';
 
@@ -43,6 +43,12 @@ function scanning(name: string, input: Input, filter: object, peer = JSON_TOPIC,
   return feature(`scan ${name}`, scan(name, input, filter), peer, sameFirstColumn, records);
 }
 
+/** Delivers every record as JSON, beside the same records as stored bytes. */
+function jsonPages(name: string, input: Input): Feature {
+  const peer = scan('MessagePack pages', input, ALL, { ...RECORD_PAGES, isMessagePack: true });
+  return feature(`scan with JSON pages of all ${name}`, scan(name, input, ALL, RECORD_PAGES), peer, sameFirstColumn);
+}
+
 function searching(name: string, fields: object, sql: string, records = RECORDS, input = TOPICS.json): Feature {
   return feature(`search ${name}`, search(fields, { input }), warmDuckdb(sql), sameFirstColumn, records);
 }
@@ -61,12 +67,9 @@ export const SERVICE_FEATURES: readonly Feature[] = [
       cel(RARE, { codec: 'msgpack' }),
       scan('CBOR payloads', TOPICS.cbor, cel(RARE, { codec: 'cbor' })),
     ),
-    feature(
-      'scan with JSON pages of all records',
-      scan('JSON pages', TOPICS.json, ALL, RECORD_PAGES),
-      scan('MessagePack pages', TOPICS.json, ALL, { ...RECORD_PAGES, isMessagePack: true }),
-      sameFirstColumn,
-    ),
+    jsonPages('Kafka records', TOPICS.json),
+    jsonPages('JSON lines', LINES),
+    jsonPages('Iggy records', IGGY_SEGMENT),
     feature(
       'scan of mixed kinds of event',
       scan('events', EVENTS, cel(RARE)),

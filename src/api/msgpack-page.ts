@@ -5,7 +5,7 @@
  *     { ...members, records: { format, bytes, positions, offsets, timestamps }, continuation }
  */
 import { packed } from './msgpack.js';
-import { MAP_16, MsgpackWriter } from './msgpack-writer.js';
+import { MsgpackWriter } from './msgpack-writer.js';
 
 const LISTS = ['positions', 'offsets', 'timestamps'] as const;
 
@@ -17,9 +17,7 @@ const tail = new MsgpackWriter();
 
 /** Returns all that comes before `recordBytes` bytes of records. It is valid until the next call. */
 export function pageHead(members: object, format: string, recordBytes: number): Uint8Array {
-  const map = packed(members);
-  head.map(Object.keys(members).length + 2);
-  head.raw(map.subarray(map[0] === MAP_16 ? 3 : 1));
+  head.beginMap(members, 2);
   head.text('records');
   head.map(2 + LISTS.length);
   head.text('format');

@@ -21,7 +21,7 @@ export function encodeMsgpack(value: unknown): Uint8Array {
 
 /** Like {@link encodeMsgpack}, but the next call of either overwrites the result. */
 export function packed(value: unknown): Uint8Array {
-  return packr.pack(withShortIntegers(value), RESET_BUFFER_MODE);
+  return packr.pack(portable(value), RESET_BUFFER_MODE);
 }
 
 /** Decodes the output of {@link encodeMsgpack}. A 64-bit integer becomes a number if that is exact, else a bigint. */
@@ -42,9 +42,12 @@ export function decodeFromThread(bytes: Uint8Array): unknown {
   return unpackr.unpack(bytes);
 }
 
-function withShortIntegers(value: unknown): unknown {
+/** Replaces the values that the library would write in a form that other libraries misread. */
+function portable(value: unknown): unknown {
   if (typeof value === 'number') return isWide(value) ? BigInt(value) : value;
-  return rebuilt(value, withShortIntegers);
+  // A message that quotes a part of a text may end in half a surrogate pair, which the library writes as invalid UTF-8.
+  if (typeof value === 'string') return value.toWellFormed();
+  return rebuilt(value, portable);
 }
 
 /** Returns true for an integer that the library would write as a double. */

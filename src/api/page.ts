@@ -89,7 +89,10 @@ export const EvaluationLimitsSchema = Type.Object(
 
 export const HeaderValueSchema = Type.Object(
   {
-    kind: words(['bool', 'int', 'uint', 'float', 'string', 'raw'], 'The type of the value. `raw` values are base64.'),
+    kind: words(
+      ['bool', 'int', 'uint', 'float', 'string', 'raw'],
+      'The type of the value. `raw` values are base64, or bin in the MessagePack types for records.',
+    ),
     value: Type.Union([Type.Boolean(), Type.Number(), Type.String()], {
       description:
         'A boolean, number or string, as `kind` says. Integers beyond ±(2^53−1) are decimal strings; floats may be ' +
@@ -101,7 +104,7 @@ export const HeaderValueSchema = Type.Object(
   { $id: 'HeaderValue' },
 );
 
-/** A record as an object. Used in all JSON pages, and in MessagePack pages with `reply: headers`. */
+/** A record as an object. Used wherever a page has no `RecordBatch`. */
 export const RecordSchema = Type.Object(
   {
     offset: Uint53,
@@ -115,7 +118,7 @@ export const RecordSchema = Type.Object(
       Type.Array(
         Type.Object(
           {
-            key: Type.String({ description: 'Text if `key_kind` is 2, otherwise base64.' }),
+            key: Type.String({ description: 'Text if `key_kind` is 2, otherwise bytes, written like a `raw` value.' }),
             key_kind: Type.Integer({ minimum: 1, maximum: 255 }),
             value: Type.Union([HeaderValueSchema, Type.Null()], {
               description: 'Null if a Kafka header has no value.',
@@ -161,7 +164,9 @@ export const RecordBatchSchema = Type.Object(
 const RecordObjectsSchema = Type.Array(RecordSchema);
 
 const PageRecordsSchema = Type.Union([RecordBatchSchema, RecordObjectsSchema], {
-  description: 'The matches. In MessagePack, those of a segment with `bytes` or of a log come as one `RecordBatch`.',
+  description:
+    'The matches. In `application/msgpack` and `application/vnd.winnow.frames+msgpack`, those of a segment with ' +
+    '`bytes` or of a log come as one `RecordBatch`.',
   'x-published': { ...RecordObjectsSchema, 'x-msgpack': Type.Union([RecordBatchSchema, RecordObjectsSchema]) },
 });
 

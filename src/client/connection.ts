@@ -1,6 +1,6 @@
 /**
- * Calls one service over HTTP (docs/contract/scan-protocol.md §3, docs/contract/clients.md §1). It sends and parses
- * JSON, turns refusals into errors, and retries temporary failures. No other part of the client uses the network.
+ * Calls one service over HTTP (docs/contract/scan-protocol.md §3, docs/contract/clients.md §1). It encodes
+ * requests, turns refusals into errors, and retries temporary failures. No other part of the client uses the network.
  *
  * Invariants: an incomplete reply is an error, never a short answer. Every attempt of a change has the same operation
  * id. Every wait is bounded. If a change fails but may have been made, its error says so.
@@ -10,8 +10,10 @@ import { ERROR_CATALOGUE } from '../core/error-codes.js';
 import type { TlsAdvice } from '../core/tls/diagnosis.js';
 import type { LeftOut } from '../api/page.js';
 import type { ProblemDocument } from '../api/problem.js';
+import { RECORDS_TYPE } from '../api/record-types.js';
 import type { Warning } from '../api/warnings.js';
 import { ConnectionError, ReplyError, ServiceError, WinnowError } from './errors.js';
+import { decodeMsgpack } from './msgpack-decode.js';
 import { mayHaveArrived, networkFaultText } from './network/fault.js';
 import { LIVE_CHECK_MS, type WaitBudget } from './network/patience.js';
 import type { OverlappingReads } from './repeated-reads.js';
@@ -132,12 +134,15 @@ export class Connection {
   }
 
   /** Makes one attempt and resolves to the parsed reply. The reply isn't checked against `T`. */
-  async ask<T>(ask: ServiceRequest): Promise<T> {
-    const exchange = await this.open(ask, 'application/json');
+  async ask<T>(ask: ServiceRequest, accept: string = 'application/json'): Promise<T> {
+    const exchange = await this.open(ask, accept);
     try {
-      const text = await exchange.wait(exchange.response.text());
+      const { response } = exchange;
+      const body = await exchange.wait<ArrayBuffer | string>(
+        exchange.hasType(RECORDS_TYPE) ? response.arrayBuffer() : response.text(),
+      );
       this.options.patience?.noteAnswer();
-      return JSON.parse(text) as T;
+      return (typeof body === 'string' ? JSON.parse(body) : decodeMsgpack(new Uint8Array(body))) as T;
     } catch (cause) {
       if (!(cause instanceof SyntaxError)) throw cause;
       throw new ReplyError(
@@ -364,6 +369,10 @@ export class Exchange {
   constructor(parts: ExchangeParts) {
     this.parts = parts;
     parts.signal?.addEventListener('abort', this.stop, { once: true });
+  }
+
+  hasType(mediaType: string): boolean {
+    return this.response.headers.get('content-type')?.split(';')[0] === mediaType;
   }
 
   /** Waits for one step of the exchange, and aborts it if the service is silent. A failure becomes a `ConnectionError`. */

@@ -6,6 +6,7 @@
  * filter) is still the one that the reader joined with. A blocked partition throws only after its earlier records.
  */
 import type { Page } from '../api/page.js';
+import { RECORDS_TYPE } from '../api/record-types.js';
 import type { StartInput } from '../api/scan-request.js';
 import { AckTracker } from './ack-tracker.js';
 import type { AutoRejoin } from './auto-rejoin.js';
@@ -298,7 +299,8 @@ export class PartitionReading {
       min_catalog_position: this.connection.minCatalogPositions.get(pathNamed(this.group, group)),
       ...more,
     };
-    return asPolicyChange(this.connection.ask<Page>({ method: 'POST', path: '/v1/scan', body, signal }));
+    const accept = `${RECORDS_TYPE}, application/json;q=0.9`;
+    return asPolicyChange(this.connection.ask<Page>({ method: 'POST', path: '/v1/scan', body, signal }, accept));
   }
 
   private async name(): Promise<string> {

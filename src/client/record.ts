@@ -45,7 +45,7 @@ export class WinnowRecord {
     this.headers = (wire.headers ?? []).map(headerOf);
     this.headerBlock = wire.header_block === undefined ? undefined : binary(wire.header_block);
     this.key = wire.key === undefined || wire.key === null ? wire.key : binary(wire.key);
-    this.payload = binary(wire.payload ?? '');
+    this.payload = binary(wire.payload ?? new Uint8Array(0));
     this.isTombstone = wire.payload === null;
     this.unevaluated = unevaluated;
   }
@@ -78,5 +78,5 @@ function binary(value: string | Uint8Array): Uint8Array {
 }
 
 function headerOf({ key, key_kind: keyKind, value }: NonNullable<PageRecord['headers']>[number]): RecordHeader {
-  return { key: keyKind === TEXT_KEY_KIND ? key : bytesOf(key), value: headerValueOf(value, bytesOf) };
+  return { key: keyKind === TEXT_KEY_KIND ? key : binary(key), value: headerValueOf(value, binary) };
 }

@@ -9,10 +9,12 @@ import { faultText } from '../core/record/fault-advice.js';
 import { isStuckStop } from '../core/stop-names.js';
 import type { BeginFrame, EndFrame, ErrorFrame, ProgressFrame } from '../api/reply-frames.js';
 import type { PageFrame } from '../api/page.js';
+import { RECORD_FRAMES_TYPE } from '../api/record-types.js';
 import type { FilterEntryInput, ScanRequest, SegmentInput } from '../api/scan-request.js';
 import type { Connection, Exchange } from './connection.js';
 import { documentText } from './document-text.js';
 import { ConnectionError, ReplyError, ServiceError, WinnowError } from './errors.js';
+import { MsgpackDecoder } from './msgpack-decode.js';
 import { encodeMsgpack } from './msgpack-encode.js';
 import { type ExpectedPage, parsePage, type ScanPage } from './page.js';
 import { wireText } from './wire-text.js';
@@ -126,8 +128,10 @@ export async function* scanPages(
 export function openScan(connection: Connection, request: ScanOptions, signal?: AbortSignal): Promise<Exchange> {
   const body = { ...request, filters: request.filters?.map(toWireEntry), pages: request.pages ?? 0 };
   const packed = request.segments === undefined ? undefined : encodeMsgpack(body);
-  // PERF: the reply is JSON, because JavaScript decodes MessagePack no faster than V8 decodes JSON and base64.
-  return connection.open({ method: 'POST', path: '/v1/scan', body, packed, signal }, 'application/x-ndjson');
+  // PERF: without records, JSON is faster, because V8 decodes it natively.
+  const hasRecords = request.reply !== 'offsets' && request.reply !== 'count';
+  const accept = hasRecords ? `${RECORD_FRAMES_TYPE}, application/x-ndjson;q=0.9` : 'application/x-ndjson';
+  return connection.open({ method: 'POST', path: '/v1/scan', body, packed, signal }, accept);
 }
 
 /** Returns a filter entry as the service takes it, with text in `filter_text`. */
@@ -150,28 +154,37 @@ export function expectedPageOf(request: ScanOptions): ExpectedPage {
 /** Yields the frames of a reply, which aren't checked against `F`, and then ends the exchange. */
 export async function* readFrames<F>(exchange: Exchange): AsyncGenerator<F, void, void> {
   try {
-    for await (const line of readLines(exchange)) yield parseFrame(line) as F;
+    const reader = exchange.response.body?.getReader();
+    if (reader === undefined) return;
+    const decoder = exchange.hasType(RECORD_FRAMES_TYPE) ? new MsgpackDecoder() : new LineDecoder();
+    for (;;) {
+      const { done, value } = await exchange.wait(reader.read());
+      if (done) return;
+      decoder.add(value as Uint8Array);
+      for (let frame; (frame = decoder.next()) !== undefined;) yield frame as F;
+    }
   } finally {
     exchange.end();
   }
 }
 
-/** Yields the complete lines of a reply. */
-async function* readLines(exchange: Exchange): AsyncGenerator<string, void, void> {
-  const reader = exchange.response.body?.getReader();
-  if (reader === undefined) return;
-  const decoder = new TextDecoder('utf-8', { fatal: true });
-  // Join the parts only when the line is complete: a page can arrive in hundreds of chunks.
-  let parts: string[] = [];
-  for (;;) {
-    const { done, value } = await exchange.wait(reader.read());
-    if (done) return;
-    const [first, ...others] = decoder.decode(value as Uint8Array, { stream: true }).split('\n');
-    parts.push(first!);
-    for (const next of others) {
-      yield parts.join('');
-      parts = [next];
-    }
+/** Decodes the complete lines of a reply in NDJSON while its bytes arrive. */
+class LineDecoder {
+  private readonly utf8 = new TextDecoder('utf-8', { fatal: true });
+  /** The parts of a line are joined only when it is complete, because a page can arrive in hundreds of chunks. */
+  private readonly parts: string[] = [];
+  /** The last chunk, split at its newlines, in reverse order. */
+  private pieces: string[] = [];
+
+  add(chunk: Uint8Array): void {
+    this.pieces = this.utf8.decode(chunk, { stream: true }).split('\n').toReversed();
+  }
+
+  /** Returns the next frame, or undefined if it needs more bytes. */
+  next(): unknown {
+    this.parts.push(this.pieces.pop()!);
+    if (this.pieces.length === 0) return undefined;
+    return parseFrame(this.parts.splice(0).join(''));
   }
 }
 

@@ -42,10 +42,13 @@ export const CONTENT_TYPE_NAMES: ReadonlyMap<number, string> = new Map([
 /** The `key_kind` of a header whose key is text. */
 export const TEXT_KEY_KIND = 2;
 
-/** Reads a header's value as a reply has it. `bytesOf` decodes base64. */
+/** Reads a header's value as a reply has it. `bytesOf` decodes base64 or takes a `bin`. */
 export function headerValueOf(
-  replied: { readonly kind: Exclude<HeaderValue['kind'], 'null'>; readonly value: boolean | number | string } | null,
-  bytesOf: (base64: string) => Uint8Array,
+  replied: {
+    readonly kind: Exclude<HeaderValue['kind'], 'null'>;
+    readonly value: boolean | number | string | Uint8Array;
+  } | null,
+  bytesOf: (value: string | Uint8Array) => Uint8Array,
 ): HeaderValue {
   if (replied === null) return { kind: 'null', value: null };
   const { kind, value } = replied;
@@ -54,13 +57,13 @@ export function headerValueOf(
       return { kind, value: value === true };
     case 'int':
     case 'uint':
-      return { kind, value: BigInt(value) };
+      return { kind, value: BigInt(value as number | string) };
     // Values that JSON can't express arrive as text, such as "NaN" and "-0.0". `Number` parses them.
     case 'float':
       return { kind, value: Number(value) };
     case 'string':
       return { kind, value: String(value) };
     case 'raw':
-      return { kind, value: bytesOf(String(value)) };
+      return { kind, value: bytesOf(value instanceof Uint8Array ? value : String(value)) };
   }
 }

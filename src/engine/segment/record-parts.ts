@@ -1,7 +1,7 @@
 /**
- * The fields of a record, and the object that replies and `--json` write for them (docs/contract/scan-protocol.md §1 "A
- * page"). Each format's `reply.ts` extracts the fields from that format's frames (the bytes of one record each).
- * `scan/pages/json-page.ts` writes the same members as bytes, and must change with them.
+ * The fields of a record, and the object that searches and `--json` build on. Each format's `reply.ts` extracts the
+ * fields from that format's frames (the bytes of one record each). The object is what a JSON page has for the record
+ * (`scan/pages/record-writer.ts`), and a test compares the two.
  */
 import { decodeHeaderBlock, type StoredHeader } from './header-block.js';
 import { base64Of, type ReplyHeader, replyHeaders } from './header-reply.js';
@@ -20,49 +20,34 @@ export interface RecordParts {
   readonly payload?: Uint8Array | null | undefined;
 }
 
-/** How an encoding writes what a JSON number or string can't hold. */
-export interface Notation<Bytes, LargeInteger> {
-  bytes(bytes: Uint8Array): Bytes;
-  /** For integers beyond ±(2^53−1). */
-  largeInteger(value: bigint): LargeInteger;
-}
-
-export const JSON_NOTATION: Notation<string, string> = { bytes: base64Of, largeInteger: String };
-
-export const MSGPACK_NOTATION: Notation<Uint8Array, bigint> = {
-  bytes: (bytes) => bytes,
-  largeInteger: (value) => value,
-};
-
-export interface RecordMembers<Bytes, LargeInteger> {
+export interface RecordMembers {
   offset: number;
   id?: string;
-  timestamp?: number | LargeInteger;
-  origin_timestamp?: number | LargeInteger;
-  key?: Bytes | null;
+  timestamp?: number | string;
+  origin_timestamp?: number | string;
+  key?: string | null;
   headers?: ReplyHeader[];
   /** In place of `headers`, if they are malformed. */
-  header_block?: Bytes;
-  payload?: Bytes | null;
+  header_block?: string;
+  payload?: string | null;
 }
 
 /** Returns the members of a record in the order in which they are written. */
-export function recordMembers<Bytes, LargeInteger>(
+export function recordMembers(
   offset: number,
   { id, timestamp, originTimestamp, key, headerBlock, hasOddHeaders, payload }: RecordParts,
-  notation: Notation<Bytes, LargeInteger>,
-): RecordMembers<Bytes, LargeInteger> {
-  const members: RecordMembers<Bytes, LargeInteger> = { offset };
+): RecordMembers {
+  const members: RecordMembers = { offset };
   if (id !== undefined) members.id = String(id);
-  members.timestamp = integerOf(timestamp, notation);
-  if (originTimestamp !== undefined) members.origin_timestamp = integerOf(originTimestamp, notation);
-  if (key !== undefined) members.key = key && notation.bytes(key);
+  members.timestamp = integerOf(timestamp);
+  if (originTimestamp !== undefined) members.origin_timestamp = integerOf(originTimestamp);
+  if (key !== undefined) members.key = key && base64Of(key);
   if (headerBlock !== undefined) {
     const headers = replyHeaders(headerBlock, 0, headerBlock.length, hasOddHeaders);
-    if (headers === undefined) members.header_block = notation.bytes(headerBlock);
+    if (headers === undefined) members.header_block = base64Of(headerBlock);
     else members.headers = headers;
   }
-  if (payload !== undefined) members.payload = payload && notation.bytes(payload);
+  if (payload !== undefined) members.payload = payload && base64Of(payload);
   return members;
 }
 
@@ -74,10 +59,8 @@ export function headersOf({
   return (headerBlock && decodeHeaderBlock(headerBlock, 0, headerBlock.length, hasOddHeaders)) ?? [];
 }
 
-export function integerOf<LargeInteger>(
-  value: bigint,
-  notation: Notation<unknown, LargeInteger>,
-): number | LargeInteger {
+/** Returns decimal text for an integer that a JSON number would round. */
+export function integerOf(value: bigint): number | string {
   const double = Number(value);
-  return Number.isSafeInteger(double) ? double : notation.largeInteger(value);
+  return Number.isSafeInteger(double) ? double : String(value);
 }

@@ -18,7 +18,7 @@ from ._errors import ReplyError, ServiceError, TransportError, WinnowError, refu
 from ._notices import Notices, log_warnings
 from ._pool import Pool
 from ._tls import lasting_tls_trouble
-from ._wire import MSGPACK, Json, decode, encode, without_none
+from ._wire import Json, decode, encode, without_none
 
 #: A UUID or a number from 1 to 2**128 - 1, or the text of either.
 type OperationId = uuid.UUID | int | str
@@ -31,7 +31,8 @@ _RETRY_AFTER_SECONDS_MAX = 60
 # No step of the service takes more than seconds, and a search sends a frame at least every ten.
 _SILENCE_SECONDS_MAX = 30.0
 _TRY_LATER_STATUSES = {408, 429, 502, 503, 504}
-_MSGPACK_FRAMES = "application/vnd.winnow.frames+msgpack"
+_RECORDS = "application/vnd.winnow.records+msgpack"
+_RECORD_FRAMES = "application/vnd.winnow.record-frames+msgpack"
 
 
 class Connection:
@@ -64,7 +65,12 @@ class Connection:
         self, method: str, path: str, body: Json | None = None, silence_seconds: float = _SILENCE_SECONDS_MAX
     ) -> Json:
         with self._transport_errors(path):
-            return _object_in(self._open(method, path, body, "application/json", silence_seconds).data)
+            accept = _accept(path, body, _RECORDS, "application/json")
+            response = self._open(method, path, body, accept, silence_seconds)
+            if not _has_type(response, _RECORDS):
+                return _object_in(response.data)
+            with _msgpack_errors():
+                return _checked_map(msgpack.unpackb(response.data))
 
     def ask(self, method: str, path: str, body: Json | None = None) -> Json:
         """Retry temporary failures. The request must be safe to repeat."""
@@ -108,12 +114,13 @@ class Connection:
         return self._retried(lambda: read(list(self._frames_of(self._open_stream(path, body, shard), path))))
 
     def _open_stream(self, path: str, body: Json, shard: str | None) -> urllib3.BaseHTTPResponse:
-        return self._open("POST", path, body, "application/x-ndjson", _SILENCE_SECONDS_MAX, shard)
+        accept = _accept(path, body, _RECORD_FRAMES, "application/x-ndjson")
+        return self._open("POST", path, body, accept, _SILENCE_SECONDS_MAX, shard)
 
     def _frames_of(self, response: urllib3.BaseHTTPResponse, path: str) -> Generator[Json]:
         try:
             with self._transport_errors(path):
-                if response.headers.get("content-type") == _MSGPACK_FRAMES:
+                if _has_type(response, _RECORD_FRAMES):
                     yield from _unpacked_frames(response)
                 else:
                     yield from (_object_in(line) for line in response if line.endswith(b"\n"))
@@ -141,8 +148,6 @@ class Connection:
         content = None
         if body is not None:
             headers["content-type"], content = encode(body)
-            if headers["content-type"] == MSGPACK and _gets_listed_records(body):
-                headers["accept"] = _MSGPACK_FRAMES
         with self._transport_errors(path):
             response = self._pool.manager.urlopen(
                 method,
@@ -199,23 +204,36 @@ def _checked(token: str) -> str:
     return token
 
 
-def _gets_listed_records(scan: Json) -> bool:
-    """Only listed records come back as objects in MessagePack. Others would come in the format of their log."""
-    return scan.get("reply", "records") == "records" and any(segment.get("records") for segment in scan["segments"])
+def _accept(path: str, body: Json | None, msgpack_type: str, json_type: str) -> str:
+    """Prefer MessagePack for a reply with records."""
+    has_records = path == "/v1/scan" and (body or {}).get("reply") not in ("offsets", "count")
+    return f"{msgpack_type}, {json_type};q=0.9" if has_records else json_type
+
+
+def _has_type(response: urllib3.BaseHTTPResponse, media_type: str) -> bool:
+    return response.headers.get("content-type", "").partition(";")[0] == media_type
 
 
 def _unpacked_frames(response: urllib3.BaseHTTPResponse) -> Iterator[Json]:
-    # A message that quotes a part of a text may end in half a surrogate pair.
-    unpacker = msgpack.Unpacker(read_size=4096, unicode_errors="surrogatepass")
+    unpacker = msgpack.Unpacker(read_size=4096)
     for chunk in response.stream(decode_content=True):
-        try:
+        with _msgpack_errors():
             unpacker.feed(chunk)
-            for frame in unpacker:
-                if not isinstance(frame, dict):
-                    raise ValueError("a frame is not a map")
-                yield frame
-        except (ValueError, msgpack.UnpackException) as error:
-            raise ReplyError(f"The reply can't be read as MessagePack ({error!r}). Check any proxy.") from error
+            yield from map(_checked_map, unpacker)
+
+
+def _checked_map(value: object) -> Json:
+    if not isinstance(value, dict):
+        raise ValueError("it has a value that is not a map")
+    return value
+
+
+@contextmanager
+def _msgpack_errors() -> Iterator[None]:
+    try:
+        yield
+    except (ValueError, msgpack.UnpackException) as error:
+        raise ReplyError(f"The reply can't be read as MessagePack ({error!r}). Check any proxy.") from error
 
 
 def _object_in(text: bytes) -> Json:

@@ -18,7 +18,7 @@ _HEADER_READERS: dict[str, Callable[[Any], HeaderValue]] = {
     "uint": int,
     "float": float,
     "string": str,
-    "raw": a2b_base64,
+    "raw": lambda value: value if type(value) is bytes else a2b_base64(value),
 }
 
 
@@ -82,6 +82,7 @@ def _bytes_of(value: bytes | str | None) -> bytes | None:
 
 
 def _header_of(wire: Json) -> tuple[str | bytes, HeaderValue]:
-    key = wire["key"] if wire["key_kind"] == _TEXT_KEY_KIND else a2b_base64(wire["key"])
-    value = wire["value"]
+    key, value = wire["key"], wire["value"]
+    if wire["key_kind"] != _TEXT_KEY_KIND and type(key) is not bytes:
+        key = a2b_base64(key)
     return key, None if value is None else _HEADER_READERS[value["kind"]](value["value"])

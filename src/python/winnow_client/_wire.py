@@ -16,8 +16,6 @@ import msgpack
 type Json = dict[str, Any]
 type FloatParser = Callable[[str], object]
 
-MSGPACK = "application/msgpack"
-
 _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 
 
@@ -45,7 +43,7 @@ def encode(body: Mapping[str, object]) -> tuple[str, bytes]:
     if "segments" in members:
         # Only JSON can write a lone surrogate or an integer beyond 64 bits, and the service says where it is wrong.
         with suppress(UnicodeEncodeError, OverflowError):
-            return MSGPACK, msgpack.packb(members, default=_plain_value_of)
+            return "application/msgpack", msgpack.packb(members, default=_plain_value_of)
     return "application/json", json.dumps(members, default=_plain_value_of, allow_nan=False).encode()
 
 

@@ -37,7 +37,9 @@ const CATCH_UP: Duration = Duration::from_millis(100);
 /// Bounds a reply, or one frame of a stream. A payload has at most 32 MiB, and JSON writes a byte as at most six.
 const REPLY_BYTES_MAX: usize = 256 << 20;
 const TRY_LATER_STATUSES: [u16; 5] = [408, 429, 502, 503, 504];
-const MSGPACK_FRAMES: &str = "application/vnd.winnow.frames+msgpack";
+const RECORD_FRAMES: &str = "application/vnd.winnow.record-frames+msgpack";
+const ACCEPT_RECORDS: &str = "application/vnd.winnow.records+msgpack, application/json;q=0.9";
+const ACCEPT_RECORD_FRAMES: &str = "application/vnd.winnow.record-frames+msgpack, application/x-ndjson;q=0.9";
 const SHARD: &str = "winnow-shard";
 
 /// The complete frames of a streamed reply. Dropping it closes the connection.
@@ -118,7 +120,9 @@ impl Connection {
         body: Option<&Body>,
         silence: Duration,
     ) -> Result<T> {
-        decode(&self.open(method, path, body, "application/json", silence, None).await?.whole().await?)
+        let accept =
+            if body.is_some_and(|body| gets_records(path, body)) { ACCEPT_RECORDS } else { "application/json" };
+        decode(&self.open(method, path, body, accept, silence, None).await?.whole().await?)
     }
 
     /// Retries temporary failures. The request must be safe to repeat.
@@ -179,9 +183,10 @@ impl Connection {
     }
 
     async fn open_frames(&self, path: &str, body: &Body, shard: Option<&str>) -> Result<FrameReader> {
-        let accept = if body.gets_listed_records() { MSGPACK_FRAMES } else { "application/x-ndjson" };
+        let accept = if gets_records(path, body) { ACCEPT_RECORD_FRAMES } else { "application/x-ndjson" };
         let reply = self.open(Method::POST, path, Some(body), accept, self.silence, shard).await?;
-        let is_msgpack = reply.response.headers().get(CONTENT_TYPE).is_some_and(|given| given == MSGPACK_FRAMES);
+        let given = reply.response.headers().get(CONTENT_TYPE).and_then(|given| given.to_str().ok());
+        let is_msgpack = given.and_then(|given| given.split(';').next()) == Some(RECORD_FRAMES);
         Ok(FrameReader { reply, is_msgpack, buffer: Vec::new(), position: 0 })
     }
 
@@ -317,6 +322,11 @@ impl FrameReader {
             }
         }
     }
+}
+
+/// True for a request whose reply has records, which MessagePack carries faster than JSON.
+fn gets_records(path: &str, body: &Body) -> bool {
+    path == "/v1/scan" && body.get("reply").is_none_or(|reply| reply != "offsets" && reply != "count")
 }
 
 /// Returns the wait after so many failures in a row. It is at least what the service asks for.

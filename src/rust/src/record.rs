@@ -1,10 +1,9 @@
 //! A record as a scan, a reader or a consumer gives it: with its stored bytes.
 
 use serde::{Deserialize, Serialize};
-use serde_json::value::RawValue;
 
 use crate::payload::{PayloadError, PayloadKind, parse};
-use crate::wire::{Binary, Exact, base64_of, bytes_of, exact, present, raw_json};
+use crate::wire::{Binary, Exact, Scalar, base64_of, present};
 
 const RAW_KEY_KIND: u8 = 1;
 const TEXT_KEY_KIND: u8 = 2;
@@ -37,7 +36,7 @@ impl Record {
     /// Parses the payload. If it isn't JSON, the error says what it is.
     ///
     /// A tombstone reads as `null`, so ask for an `Option<T>` if the topic has any. Numbers are parsed from their own
-    /// digits, and a [`RawValue`] keeps them as text.
+    /// digits, and a [`RawValue`](serde_json::value::RawValue) keeps them as text.
     pub fn json<'a, T: Deserialize<'a>>(&'a self) -> Result<T, PayloadError> {
         parse(self.payload.as_deref(), self.partition, self.offset)
     }
@@ -174,7 +173,7 @@ impl GivenHeader {
 
 #[derive(Deserialize)]
 struct WireHeader {
-    key: String,
+    key: Scalar,
     key_kind: u8,
     value: Option<WireValue>,
 }
@@ -182,15 +181,14 @@ struct WireHeader {
 #[derive(Deserialize)]
 struct WireValue {
     kind: String,
-    #[serde(deserialize_with = "raw_json")]
-    value: Box<RawValue>,
+    value: Scalar,
 }
 
 impl TryFrom<WireHeader> for Header {
     type Error = &'static str;
 
     fn try_from(WireHeader { key, key_kind, value }: WireHeader) -> Result<Self, Self::Error> {
-        let key = if key_kind == TEXT_KEY_KIND { Some(key.into_bytes()) } else { bytes_of(&key) };
+        let key = if key_kind == TEXT_KEY_KIND { key.into_text().map(String::into_bytes) } else { key.into_bytes() };
         let value = value.map_or(Some(HeaderValue::Null), WireValue::read);
         key.zip(value).map(|(key, value)| Self { key, value }).ok_or("a header doesn't fit its kind")
     }
@@ -198,14 +196,13 @@ impl TryFrom<WireHeader> for Header {
 
 impl WireValue {
     fn read(self) -> Option<HeaderValue> {
-        let text = || serde_json::from_str::<String>(self.value.get()).ok();
         match self.kind.as_str() {
-            "bool" => exact(&self.value).map(HeaderValue::Bool),
-            "int" => exact(&self.value).map(HeaderValue::Int),
-            "uint" => exact(&self.value).map(HeaderValue::Uint),
-            "float" => exact(&self.value).map(HeaderValue::Float),
-            "string" => text().map(HeaderValue::Text),
-            "raw" => bytes_of(&text()?).map(HeaderValue::Bytes),
+            "bool" => self.value.parse().map(HeaderValue::Bool),
+            "int" => self.value.parse().map(HeaderValue::Int),
+            "uint" => self.value.parse().map(HeaderValue::Uint),
+            "float" => self.value.parse().map(HeaderValue::Float),
+            "string" => self.value.into_text().map(HeaderValue::Text),
+            "raw" => self.value.into_bytes().map(HeaderValue::Bytes),
             _ => None,
         }
     }

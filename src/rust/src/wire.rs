@@ -12,7 +12,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use serde::de::{DeserializeOwned, Error as _, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
-use serde_json::value::{RawValue, to_raw_value};
+use serde_json::value::RawValue;
 use serde_json::{Map, Value, json};
 
 use crate::error::{Error, Result};
@@ -26,15 +26,9 @@ const DEPTH_MAX: usize = 256;
 #[serde(transparent)]
 pub(crate) struct Body {
     members: Map<String, Value>,
+    /// The `segments` of a scan as MessagePack. They may be megabytes, so the copies of a body share them.
     #[serde(skip)]
-    segments: Option<Arc<PackedSegments>>,
-}
-
-/// The `segments` of a scan as MessagePack. They may be megabytes, so the copies of a [`Body`] share them.
-#[derive(Debug)]
-pub(crate) struct PackedSegments {
-    pub(crate) bytes: Vec<u8>,
-    pub(crate) has_listed_records: bool,
+    segments: Option<Arc<Vec<u8>>>,
 }
 
 impl Body {
@@ -42,7 +36,7 @@ impl Body {
         Self::default()
     }
 
-    pub(crate) fn of_segments(segments: PackedSegments) -> Self {
+    pub(crate) fn of_segments(segments: Vec<u8>) -> Self {
         Self { members: Map::new(), segments: Some(Arc::new(segments)) }
     }
 
@@ -87,7 +81,7 @@ impl Body {
         };
         let mut bytes = Vec::new();
         self.pack(&mut bytes, Some("segments"));
-        bytes.extend_from_slice(&segments.bytes);
+        bytes.extend_from_slice(segments);
         ("application/msgpack", bytes)
     }
 
@@ -96,14 +90,8 @@ impl Body {
         pack_map(into, &self.members, last);
     }
 
-    /// Only listed records come back as objects in MessagePack. Others would come in the format of their log.
-    pub(crate) fn gets_listed_records(&self) -> bool {
-        self.packed_segments().is_some_and(|segments| segments.has_listed_records)
-            && self.get("reply").is_some_and(|reply| reply == "records")
-    }
-
     /// `Scan::option` may have replaced them.
-    fn packed_segments(&self) -> Option<&PackedSegments> {
+    fn packed_segments(&self) -> Option<&Vec<u8>> {
         self.segments.as_deref().filter(|_| self.get("segments").is_none())
     }
 }
@@ -201,20 +189,85 @@ pub(crate) struct Exact<T>(pub(crate) T);
 
 impl<'de, T: FromStr> Deserialize<'de> for Exact<T> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        exact(&raw_json(deserializer)?).map(Self).ok_or_else(|| D::Error::custom("expected a number in range"))
+        Scalar::deserialize(deserializer)?
+            .parse()
+            .map(Self)
+            .ok_or_else(|| D::Error::custom("expected a number in range"))
     }
 }
 
-/// Reads a value of either encoding as JSON text.
-pub(crate) fn raw_json<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Box<RawValue>, D::Error> {
-    if deserializer.is_human_readable() {
-        return Box::deserialize(deserializer);
-    }
-    to_raw_value(&Value::deserialize(deserializer)?).map_err(D::Error::custom)
+/// A value of either encoding whose type another member gives.
+pub(crate) enum Scalar {
+    /// A number or a boolean, with every digit.
+    Literal(String),
+    Text(String),
+    Bytes(Vec<u8>),
 }
 
-pub(crate) fn exact<T: FromStr>(json: &RawValue) -> Option<T> {
-    json.get().trim_matches('"').parse().ok()
+impl Scalar {
+    /// Reads a number or a boolean, which may come as text.
+    pub(crate) fn parse<T: FromStr>(&self) -> Option<T> {
+        match self {
+            Self::Literal(text) | Self::Text(text) => text.parse().ok(),
+            Self::Bytes(_) => None,
+        }
+    }
+
+    pub(crate) fn into_text(self) -> Option<String> {
+        if let Self::Text(text) = self { Some(text) } else { None }
+    }
+
+    /// Takes `bin`, or decodes base64.
+    pub(crate) fn into_bytes(self) -> Option<Vec<u8>> {
+        if let Self::Bytes(bytes) = self { Some(bytes) } else { bytes_of(&self.into_text()?) }
+    }
+}
+
+impl<'de> Deserialize<'de> for Scalar {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        if !deserializer.is_human_readable() {
+            return deserializer.deserialize_any(ScalarVisitor);
+        }
+        let json = Box::<RawValue>::deserialize(deserializer)?;
+        if json.get().starts_with('"') {
+            return serde_json::from_str(json.get()).map(Self::Text).map_err(D::Error::custom);
+        }
+        Ok(Self::Literal(Box::<str>::from(json).into()))
+    }
+}
+
+struct ScalarVisitor;
+
+impl Visitor<'_> for ScalarVisitor {
+    type Value = Scalar;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a boolean, a number, a string or bytes")
+    }
+
+    fn visit_bool<E>(self, value: bool) -> Result<Scalar, E> {
+        Ok(Scalar::Literal(value.to_string()))
+    }
+
+    fn visit_i64<E>(self, value: i64) -> Result<Scalar, E> {
+        Ok(Scalar::Literal(value.to_string()))
+    }
+
+    fn visit_u64<E>(self, value: u64) -> Result<Scalar, E> {
+        Ok(Scalar::Literal(value.to_string()))
+    }
+
+    fn visit_f64<E>(self, value: f64) -> Result<Scalar, E> {
+        Ok(Scalar::Literal(value.to_string()))
+    }
+
+    fn visit_str<E>(self, text: &str) -> Result<Scalar, E> {
+        Ok(Scalar::Text(text.to_owned()))
+    }
+
+    fn visit_bytes<E>(self, bytes: &[u8]) -> Result<Scalar, E> {
+        Ok(Scalar::Bytes(bytes.to_vec()))
+    }
 }
 
 /// For `deserialize_with`, where a null differs from a member that is missing.

@@ -2,6 +2,7 @@
  * Content negotiation: parses the `Accept` header and chooses the media type of a reply
  * (docs/contract/scan-protocol.md §1 "Reply").
  */
+import { RECORD_FRAMES_TYPE, RECORDS_TYPE } from '../../api/record-types.js';
 import type { RunRequest } from '../run/run-request.js';
 
 /** Media types of replies. */
@@ -21,8 +22,11 @@ export const LENIENT_TYPES = [JSON_TYPE, CBOR_TYPE] as const;
 export type ObjectType = (typeof OBJECT_TYPES)[number];
 
 /** A scan's reply is either a single page or a stream of frames. */
-const PAGE_TYPES = [JSON_TYPE, MSGPACK_TYPE] as const;
-const FRAME_TYPES = [NDJSON_TYPE, MSGPACK_FRAMES_TYPE] as const;
+const PAGE_TYPES = [JSON_TYPE, MSGPACK_TYPE, RECORDS_TYPE] as const;
+const FRAME_TYPES = [NDJSON_TYPE, MSGPACK_FRAMES_TYPE, RECORD_FRAMES_TYPE] as const;
+
+/** A wildcard never selects these types, so a client that doesn't know one never gets it. */
+const NAMED_ONLY_TYPES: readonly string[] = [CBOR_TYPE, RECORDS_TYPE, RECORD_FRAMES_TYPE];
 
 interface MediaRange {
   readonly range: string;
@@ -58,12 +62,11 @@ export class Accept {
     return this.ranges.length === 1 && this.names(type);
   }
 
-  /**
-   * Returns the client's preferred type, if any. Ties go by the order in the header, then by the order of `types`. A
-   * wildcard never selects CBOR, so a client that doesn't know it never gets it.
-   */
+  /** Returns the client's preferred type, if any. Ties go by the order in the header, then by the order of `types`. */
   best<T extends string>(types: readonly T[]): T | undefined {
-    const wanted = types.filter((type) => (type === CBOR_TYPE ? this.names(type) : this.qualityOf(type) > 0));
+    const wanted = types.filter((type) =>
+      NAMED_ONLY_TYPES.includes(type) ? this.names(type) : this.qualityOf(type) > 0,
+    );
     return wanted.toSorted(
       (a, b) => this.qualityOf(b) - this.qualityOf(a) || this.indexInHeader(a) - this.indexInHeader(b),
     )[0];
@@ -133,5 +136,6 @@ export function lenientReplyType(accept: Accept): ObjectType {
 }
 
 function encodingOf(type: string): ScanReplyForm['encoding'] {
+  if (type === RECORDS_TYPE || type === RECORD_FRAMES_TYPE) return 'msgpack_records';
   return type === JSON_TYPE || type === NDJSON_TYPE ? 'json' : 'msgpack';
 }

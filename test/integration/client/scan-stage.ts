@@ -1,12 +1,14 @@
-/** What the tests of the Python and the Rust client need for their scans: a file of Kafka, and services with TLS. */
+/** What the tests of the Python and the Rust client need for their scans: files of records, and services with TLS. */
 import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { crc32c } from '@node-rs/crc32';
 import { issueIdentity } from '../../support/certificates.js';
+import { fuzzSeed } from '../../support/fuzz-mode.js';
 import { serviceWith } from '../../support/http-service.js';
 import type { HttpTls } from '../../support/http-tls.js';
 import { ModelLog } from '../../support/kafka/model-log.js';
+import { writeRandomLogs } from '../../support/random/random-stored.js';
 
 /** The highest that Kafka has. A double would round it. */
 const PRODUCER_ID = 2n ** 63n - 1n;
@@ -38,6 +40,7 @@ function signWithoutExtensions({ folder, ca, client }: HttpTls): string {
 
 /** Returns the variables that tell the tests where all that is. `stopServices` stops the services. */
 export async function stageScans(store: string, tls: HttpTls): Promise<Record<string, string>> {
+  writeRandomLogs(store, fuzzSeed(1));
   const oneWay = await serviceWith(tls.oneWay);
   const mutual = await serviceWith(tls.mutual);
   return {

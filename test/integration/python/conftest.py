@@ -34,12 +34,15 @@ class Relay(BaseHTTPRequestHandler):
         codec = msgpack if self.headers["content-type"] == "application/msgpack" else json
         body = codec.loads(self.rfile.read(int(self.headers["content-length"]))) | self.server.added
         self.server.requests.append((self.headers, body))
+        accept = self.headers["accept"]
+        if self.server.is_json_only:
+            accept = accept.replace("+msgpack", "+unknown")
         with urllib3.PoolManager() as pool:
             answer = pool.request(
                 self.command,
                 ADDRESS + self.path,
                 body=codec.dumps(body),
-                headers={name: self.headers[name] for name in ("accept", "content-type")} | {"connection": "close"},
+                headers={"accept": accept, "content-type": self.headers["content-type"], "connection": "close"},
             )
         reply = Reply(answer.status, answer.data, {"content-type": answer.headers["content-type"]})
         if self.server.faults:
@@ -57,7 +60,7 @@ class Relay(BaseHTTPRequestHandler):
 def proxy():
     """A proxy before the service. Its `client` and that client's topic `orders` read through it."""
     with ThreadingHTTPServer(("127.0.0.1", 0), Relay) as server:
-        server.added, server.faults, server.requests = {}, [], []
+        server.added, server.faults, server.requests, server.is_json_only = {}, [], [], False
         Thread(target=server.serve_forever, args=(0.01,)).start()
         with Winnow(f"http://127.0.0.1:{server.server_port}", token="secret", shard="tests") as client:
             server.client = client

@@ -1,8 +1,8 @@
 """Retries, and replies that a proxy has spoiled."""
 
-import json
 import time
 
+import msgpack
 import pytest
 
 from winnow_client import ReplyError, TransportError, Winnow, cel
@@ -73,10 +73,24 @@ def test_a_name_cannot_lead_to_another_route(shop):
         shop("orders").group("..")
 
 
+@pytest.mark.parametrize(
+    "spoil", [lambda body: body[:-1], lambda body: body + b"\x80", lambda _: b"\x90", lambda _: b""]
+)
+def test_a_page_that_is_not_exactly_one_map_is_an_error(proxy, group, name, spoil):
+    proxy.faults = [lambda reply: setattr(reply, "body", spoil(reply.body))]
+    with proxy.orders.group(name).reader([0]) as reader, pytest.raises(ReplyError):
+        reader.poll()
+
+
+def test_a_group_is_read_as_json_if_the_service_offers_no_messagepack(proxy, group, name):
+    proxy.is_json_only = True
+    assert [record.offset for record in proxy.orders.group(name).reader([0]).poll()] == [1, 3, 7]
+
+
 @pytest.mark.parametrize("members", [{"partition_id": 1}, {"records": []}, {"safe_ack_offset": 99}, {"policy": {}}])
 def test_an_invalid_page_is_neither_delivered_nor_stored(proxy, group, name, members):
     def spoil(reply):
-        reply.body = json.dumps(json.loads(reply.body) | members).encode()
+        reply.body = msgpack.dumps(msgpack.loads(reply.body) | members)
 
     proxy.faults = [spoil]
     with proxy.orders.group(name).reader([0]) as reader, pytest.raises(ReplyError):

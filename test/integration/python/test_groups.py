@@ -1,6 +1,5 @@
 """Readers and consumers. Kills, rebalances and cut logs are in the scenarios that all clients share."""
 
-import json
 import random
 import uuid
 from concurrent.futures import ThreadPoolExecutor
@@ -9,6 +8,7 @@ from datetime import UTC, datetime, timedelta
 from itertools import chain, islice
 from threading import Event
 
+import msgpack
 import pytest
 
 from winnow_client import (
@@ -361,9 +361,9 @@ def test_reading_begins_at_a_time(winnow, name):
 
 def test_starting_at_the_last_record_of_an_empty_log_misses_no_later_one(proxy, group, name):
     def empty(reply):
-        page = json.loads(reply.body) | {"examined": 0, "rejected": 0}
+        page = msgpack.loads(reply.body) | {"examined": 0, "rejected": 0}
         del page["next_scan_offset"], page["safe_ack_offset"]
-        reply.body = json.dumps(page).encode()
+        reply.body = msgpack.dumps(page)
 
     proxy.faults = [empty]
     assert offsets(proxy.orders.group(name).reader([0], start="last").poll(timeout=30)) == [1, 3, 7]

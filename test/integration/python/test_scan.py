@@ -27,7 +27,7 @@ from winnow_client import (
     cel,
 )
 
-MSGPACK_FRAMES = "application/vnd.winnow.frames+msgpack"
+MSGPACK_FRAMES = "application/vnd.winnow.record-frames+msgpack"
 ALL = cel("true")
 TEN = Segment.of_records(SegmentRecord(n, {"n": n}) for n in range(10))
 BROKEN = Segment.of_records([SegmentRecord(0, '{"n":0}'), SegmentRecord(1, '{"n":'), SegmentRecord(2, '{"n":2}')])
@@ -79,6 +79,21 @@ def test_a_list_of_records_comes_back_as_it_was_sent(scan):
         (3, 2**32 + 9, None, b"abcd", 2**63, []),
         (3, 2**53 - 2, b"abcd", b"", 0, [("x", 1.5)]),
     ]
+
+
+@pytest.mark.parametrize("reply", ["records", "headers"])
+@pytest.mark.parametrize("path", ["random/iggy.log", "random/kafka.log", "random/lines.ndjson"])
+def test_random_stored_records_are_the_same_in_messagepack_and_in_json(proxy, path, reply):
+    found = {}
+    for proxy.is_json_only in (False, True):
+        replies = []
+        proxy.faults = [replies.append]
+        pages = proxy.client.scan("mqtt", "readings", 0, Segment.in_store("data", path), ALL, reply=reply)
+        # Unlike ==, the text tells 1 from 1.0 and True, and takes NaN as equal to itself.
+        records = [repr(record) for page in pages for record in page.records]
+        found[replies[0].headers["content-type"]] = records
+    assert len(found[MSGPACK_FRAMES]) == 300
+    assert found[MSGPACK_FRAMES] == found["application/x-ndjson"]
 
 
 def test_a_filter_sees_a_header_whose_key_was_given_as_bytes(scan):
@@ -225,7 +240,7 @@ def test_messagepack_that_is_cut_inside_a_frame_or_broken_is_an_error(proxy, spo
     with pytest.raises(error):
         list(proxy.client.scan("mqtt", "readings", 0, TEN, cel("n < 0")))
     [(headers, _)] = proxy.requests
-    assert (headers["content-type"], headers["accept"]) == ("application/msgpack", MSGPACK_FRAMES)
+    assert headers["content-type"] == "application/msgpack"
 
 
 def test_the_service_refuses_a_value_that_messagepack_cannot_write(scan):

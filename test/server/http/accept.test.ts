@@ -1,5 +1,6 @@
 /** Content negotiation as a function: which form a client gets for what it says it accepts. */
 import { describe, expect, it } from 'vitest';
+import { RECORD_FRAMES_TYPE, RECORDS_TYPE } from '../../../src/api/record-types.js';
 import {
   Accept,
   acceptsAnyScanReply,
@@ -55,6 +56,19 @@ describe('the form of a scan', () => {
       expect(form.framed).toBe(type === NDJSON_TYPE || type === MSGPACK_FRAMES_TYPE);
       expect(form.encoding).toBe(type === JSON_TYPE || type === NDJSON_TYPE ? 'json' : 'msgpack');
     }
+  });
+
+  it('has each record as a MessagePack map only for a client that names such a type', () => {
+    const formOf = (header, isSinglePage) => scanReplyForm(new Accept(header), isSinglePage);
+    const encoding = 'msgpack_records';
+    expect(formOf(`${RECORDS_TYPE}, ${JSON_TYPE};q=0.9`, true)).toEqual({
+      type: RECORDS_TYPE,
+      framed: false,
+      encoding,
+    });
+    expect(formOf(RECORD_FRAMES_TYPE, true)).toEqual({ type: RECORD_FRAMES_TYPE, framed: true, encoding });
+    expect(formOf(`${JSON_TYPE};q=0.1, ${MSGPACK_TYPE};q=0.2, */*`, true)?.type).toBe(MSGPACK_TYPE);
+    expect(formOf(`${NDJSON_TYPE};q=0, ${MSGPACK_FRAMES_TYPE};q=0, */*`, false)).toBeUndefined();
   });
 
   it('is known to be impossible before the body only where no form at all is acceptable', () => {

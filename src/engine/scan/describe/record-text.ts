@@ -10,7 +10,7 @@ import { isUtf8 } from 'node:buffer';
 import { bufferOf } from '../../../core/record/buffer-of.js';
 import type { HeaderValue } from '../../../core/record/header-value.js';
 import { base64Of, replyValue } from '../../segment/header-reply.js';
-import { headersOf, JSON_NOTATION, recordMembers } from '../../segment/record-parts.js';
+import { headersOf, recordMembers } from '../../segment/record-parts.js';
 import type { LogRecord, Readable, ReadableKey, Undecoded } from './record-decoder.js';
 
 /** The start of the year 10000, which RFC 3339 can't write. */
@@ -44,7 +44,7 @@ export function windowMember(key: ReadableKey | undefined): object {
 
 /** Returns the members that a page has for a record, with its key as text, and with `time` and `headers_text`. */
 export function storedMembers(record: LogRecord, partition?: number): Record<string, unknown> {
-  const members = recordMembers(record.offset, { ...record, key: undefined }, JSON_NOTATION);
+  const members = recordMembers(record.offset, { ...record, key: undefined });
   if (record.decodedHeaders !== undefined) Object.assign(members, { headers: record.decodedHeaders.list });
   if (partition !== undefined) Object.assign(members, { partition });
   if (record.key !== undefined) Object.assign(members, bytesAs('key', record.key));

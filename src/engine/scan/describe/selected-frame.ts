@@ -6,7 +6,7 @@ import { objectText } from '../../../core/json/object-text.js';
 import { FrameWriter } from '../../rewrite/frame-writer.js';
 import type { FrameFormat } from '../../segment/formats.js';
 import type { Frame } from '../../segment/frame.js';
-import { integerOf, JSON_NOTATION } from '../../segment/record-parts.js';
+import { integerOf } from '../../segment/record-parts.js';
 import { type Row, valuesMember } from '../count/row-text.js';
 import { RecordRows } from '../count/row.js';
 import { LINE_BYTES_MAX, printedBytesMax } from '../lines/limits.js';
@@ -73,7 +73,7 @@ export function frameTail(
   });
   const members = {
     offset,
-    timestamp: integerOf(timestamp, JSON_NOTATION),
+    timestamp: integerOf(timestamp),
     time: timeOf(timestamp),
     payload_bytes: payload?.length,
     is_undecoded: isUndecoded || undefined,

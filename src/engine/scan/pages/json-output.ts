@@ -21,14 +21,13 @@ export function literal(text: string): Literal {
 const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
 const ZERO = 0x30;
+const POWERS_OF_TEN = Int32Array.from({ length: 10 }, (_, exponent) => 10 ** exponent);
 const BASE64_PADDING = 0x3d;
 const BASE64_DIGITS = Buffer.from('ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/');
 /** The two digits of base64 for each 12 bits. */
 const BASE64_PAIRS = new Uint16Array(4096).map(
   (_, bits) => (BASE64_DIGITS[bits >> 6]! << 8) | BASE64_DIGITS[bits & 63]!,
 );
-/** PERF: Node's encoder is faster for each byte, but calling it takes as long as encoding this many bytes here. */
-const NATIVE_BASE64_BYTES_MIN = 768;
 
 export class JsonOutput {
   bytes = Buffer.alloc(0);
@@ -72,42 +71,48 @@ export class JsonOutput {
     return allBits < 0x80 || isUtf8(bytes.subarray(to - (end - start), to));
   }
 
-  /** Writes `source[start, end)` as a string of base64. */
+  /** Writes `source[start, end)`, which must not be empty, as base64 without quotes. */
   base64(source: DataView, start: number, end: number): void {
-    let to = this.advance(4 * Math.ceil((end - start) / 3) + 2);
+    let to = this.advance(4 * Math.ceil((end - start) / 3));
     const { bytes, view } = this;
-    bytes[to++] = QUOTE;
-    if (end - start >= NATIVE_BASE64_BYTES_MIN) {
-      const text = Buffer.from(source.buffer, source.byteOffset + start, end - start).toString('base64');
-      to += bytes.write(text, to, 'latin1');
-    } else if (end > start) {
-      const pairs = BASE64_PAIRS;
-      let at = start;
-      for (; at + 3 < end; at += 3, to += 4) {
-        const bits = source.getInt32(at);
-        view.setInt32(to, (pairs[bits >>> 20]! << 16) | pairs[(bits >>> 8) & 0xfff]!);
-      }
-      const left = end - at;
-      const bits =
-        (source.getUint8(at) << 16) |
-        (left > 1 ? source.getUint8(at + 1) << 8 : 0) |
-        (left > 2 ? source.getUint8(at + 2) : 0);
-      view.setInt32(to, (pairs[bits >>> 12]! << 16) | pairs[bits & 0xfff]!);
-      if (left < 2) bytes[to + 2] = BASE64_PADDING;
-      if (left < 3) bytes[to + 3] = BASE64_PADDING;
-      to += 4;
+    const pairs = BASE64_PAIRS;
+    let at = start;
+    for (; at + 3 < end; at += 3, to += 4) {
+      const bits = source.getInt32(at);
+      view.setInt32(to, (pairs[bits >>> 20]! << 16) | pairs[(bits >>> 8) & 0xfff]!);
     }
-    bytes[to] = QUOTE;
+    const left = end - at;
+    const bits =
+      (source.getUint8(at) << 16) |
+      (left > 1 ? source.getUint8(at + 1) << 8 : 0) |
+      (left > 2 ? source.getUint8(at + 2) : 0);
+    view.setInt32(to, (pairs[bits >>> 12]! << 16) | pairs[bits & 0xfff]!);
+    if (left < 2) bytes[to + 2] = BASE64_PADDING;
+    if (left < 3) bytes[to + 3] = BASE64_PADDING;
+  }
+
+  ascii(text: string): void {
+    const start = this.advance(text.length);
+    this.bytes.write(text, start, text.length, 'latin1');
+  }
+
+  byte(code: number): void {
+    const at = this.advance(1);
+    this.bytes[at] = code;
   }
 
   /** Writes a number below 10^9, with leading zeros if it has fewer digits than `countMin`. */
   private digits(value: number, countMin: number): void {
-    let count = 1;
-    for (let bound = 10; bound <= value; bound *= 10) count += 1;
-    const start = this.advance(Math.max(count, countMin));
+    let count = countMin;
+    while (value >= POWERS_OF_TEN[count]!) count += 1;
+    const start = this.advance(count);
     const { bytes } = this;
-    for (let at = this.length - 1, rest = value; at >= start; at -= 1, rest = (rest / 10) | 0)
-      bytes[at] = ZERO + (rest % 10);
+    // PERF: `| 0` lets V8 divide integers instead of doubles.
+    for (let at = this.length - 1, rest = value | 0; at >= start; at -= 1) {
+      const tens = (rest / 10) | 0;
+      bytes[at] = ZERO + rest - 10 * tens;
+      rest = tens;
+    }
   }
 
   /** Adds `count` bytes for the caller to fill, and returns where they start. Three more may be written. */
@@ -124,4 +129,33 @@ export class JsonOutput {
     this.bytes = grown;
     this.view = new DataView(grown.buffer);
   }
+}
+
+let keptOutput = new JsonOutput();
+
+/**
+ * Returns an object with `members`, which must not be empty, then the page's records or offsets, and then
+ * `continuation`. A frame ends with a newline. The next call overwrites the result.
+ */
+export function writeJsonPage(
+  members: object,
+  format: FrameFormat,
+  page: OpenPage,
+  continuation: string,
+  isFramed: boolean,
+): Uint8Array {
+  const output = keptOutput;
+  output.length = 0;
+  output.json(JSON.stringify(members));
+  // Take back the closing brace.
+  output.length -= 1;
+  if (page.form === 'offsets') output.json(`,"offsets":${JSON.stringify(page.offsets())}`);
+  else if (page.form !== 'count') {
+    output.json(',"records":[');
+    writeRecords(output, format, page);
+    output.json(']');
+  }
+  output.json(`,"continuation":${JSON.stringify(continuation)}}${isFramed ? '\n' : ''}`);
+  if (output.bytes.length > KEPT_BYTES_MAX) keptOutput = new JsonOutput();
+  return output.bytes.subarray(0, output.length);
 }

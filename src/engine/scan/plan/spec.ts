@@ -14,8 +14,11 @@ import type { Problem } from '../../../core/error-codes.js';
 import type { LogState } from '../../../core/same-log.js';
 
 export type ReplyForm = 'records' | 'headers' | 'offsets' | 'count';
-/** An encoding of HTTP replies. A stream of `json` frames is NDJSON. */
-export type WireEncoding = 'json' | 'msgpack';
+/**
+ * An encoding of HTTP replies. A stream of `json` frames is NDJSON. `msgpack` has stored records in the format of their
+ * log, and `msgpack_records` has each as a map.
+ */
+export type WireEncoding = 'json' | 'msgpack' | 'msgpack_records';
 /** How workers hand over pages: encoded for HTTP, or `plain` for a caller in the process (`pages/plain-page.ts`). */
 export type ReplyEncoding = WireEncoding | 'plain';
 

@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use crate::msgpack::{begin_array, pack};
 use crate::record::{GivenHeader, HeaderValue};
-use crate::wire::{Binary, Body, PackedSegments, instant_of};
+use crate::wire::{Binary, Body, instant_of};
 
 /// A part of a partition: a list of records, stored bytes, or a file in a store.
 #[derive(Clone)]
@@ -82,13 +82,12 @@ impl Segment {
         self
     }
 
-    pub(crate) fn pack_all(segments: Vec<Self>) -> PackedSegments {
-        let (mut packed, mut has_listed_records) = (Vec::new(), false);
+    pub(crate) fn pack_all(segments: Vec<Self>) -> Vec<u8> {
+        let mut packed = Vec::new();
         begin_array(&mut packed, segments.len());
         for Self { members, aborted, records, bytes } in segments {
             let members = members.with("aborted", Some(aborted).filter(|aborted| !aborted.is_empty()));
             if let Some(records) = records {
-                has_listed_records |= !records.is_empty();
                 members.pack(&mut packed, Some("records"));
                 pack(&mut packed, &records);
             } else if let Some(bytes) = bytes {
@@ -98,7 +97,7 @@ impl Segment {
                 members.pack(&mut packed, None);
             }
         }
-        PackedSegments { bytes: packed, has_listed_records }
+        packed
     }
 }
 

@@ -171,10 +171,10 @@ async fn a_messagepack_reply_that_is_cut_at_any_byte_is_an_error() {
     let whole = frames.len();
     let (listener, address) = listen().await;
     tokio::spawn(async move {
-        let head = reply(200, "content-type: application/vnd.winnow.frames+msgpack\r\n", "");
+        let head = reply(200, "content-type: application/vnd.winnow.record-frames+msgpack\r\n", "");
         for length in 0..=whole {
             let (mut socket, request) = accept(&listener).await;
-            assert!(request.head.contains("accept: application/vnd.winnow.frames+msgpack"));
+            assert!(request.head.contains("accept: application/vnd.winnow.record-frames+msgpack"));
             assert_eq!(request.body["segments"], json!([{ "records": [{ "offset": 1, "payload": b"x" }] }]));
             socket.write_all(&[head.as_bytes(), &frames[..length]].concat()).await.unwrap();
         }

@@ -1,8 +1,10 @@
 use std::time::{Duration, UNIX_EPOCH};
 
+use tokio::io::{AsyncReadExt, AsyncWriteExt, copy_bidirectional};
+use tokio::net::{TcpListener, TcpStream};
 use winnow_client::{
     Error, ErrorCode, Filter, HeaderValue, Pages, ReplyForm, Scan, ScanFilter, ScanPage, Segment, SegmentFormat,
-    SegmentRecord, Start, Stop,
+    SegmentRecord, Start, Stop, Winnow,
 };
 
 use crate::{stored, variable, winnow};
@@ -49,6 +51,41 @@ async fn all(scan: Scan) -> Vec<ScanPage> {
 
 fn offsets(pages: &[ScanPage], id: &str) -> Vec<u64> {
     pages.iter().filter(|page| page.filter_id == id).flat_map(|page| page.offsets.clone()).collect()
+}
+
+/// Returns a client for one request, in whose `Accept` the service finds no type of MessagePack that it knows.
+async fn json_only() -> Winnow {
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let address = format!("http://{}", listener.local_addr().unwrap());
+    tokio::spawn(async move {
+        let (mut client, _) = listener.accept().await.unwrap();
+        let mut head = String::new();
+        while !head.ends_with("\r\n\r\n") {
+            head.push(client.read_u8().await.unwrap().into());
+        }
+        assert!(head.contains("record-frames+msgpack"));
+        let mut service = TcpStream::connect(variable("WINNOW_ADDRESS").trim_start_matches("http://")).await.unwrap();
+        service.write_all(head.replace("+msgpack", "+unknown").as_bytes()).await.unwrap();
+        _ = copy_bidirectional(&mut client, &mut service).await;
+    });
+    Winnow::new(address).unwrap()
+}
+
+#[tokio::test]
+async fn random_stored_records_are_the_same_in_messagepack_and_in_json() {
+    for path in ["random/iggy.log", "random/kafka.log", "random/lines.ndjson"] {
+        for reply in [ReplyForm::Records, ReplyForm::Headers] {
+            let read = async |winnow: Winnow| {
+                let scan = winnow.scan("mqtt", "readings", 0, [Segment::in_store("data", path)]);
+                let pages = all(scan.filter("all", &Filter::cel("true")).reply(reply)).await;
+                // Unlike `==`, the text takes NaN as equal to itself.
+                Vec::from_iter(pages.iter().flat_map(|page| &page.records).map(|record| format!("{record:?}")))
+            };
+            let records = read(winnow()).await;
+            assert_eq!(records.len(), 300);
+            assert_eq!(records, read(json_only().await).await, "{path}");
+        }
+    }
 }
 
 #[tokio::test]

@@ -15,6 +15,7 @@ import type { PreparedScan, RunRequest, ScanQuery, ScanSlot } from '../../run/ru
 import type { ScanObserver } from '../../run/scan-observer.js';
 import { ScanFrameSchema } from '../../../api/reply-frames.js';
 import { PageSchema } from '../../../api/page.js';
+import { RECORD_FRAMES_TYPE, RECORDS_TYPE } from '../../../api/record-types.js';
 import { ScanRequestSchema, type ScanRequest } from '../../../api/scan-request.js';
 import {
   Accept,
@@ -93,6 +94,7 @@ export const SCANS: RouteGroup = {
         content: {
           [JSON_TYPE]: { schema: PageSchema, example: { ...HEAD, ...PAGE } },
           [MSGPACK_TYPE]: { schema: PageSchema },
+          [RECORDS_TYPE]: { schema: PageSchema },
         },
       },
     }),
@@ -114,6 +116,7 @@ export const SCANS: RouteGroup = {
             },
           },
           [MSGPACK_FRAMES_TYPE]: { schema: ScanFrameSchema, isStream: true },
+          [RECORD_FRAMES_TYPE]: { schema: ScanFrameSchema, isStream: true },
         },
       },
     }),

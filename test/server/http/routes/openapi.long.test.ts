@@ -180,7 +180,7 @@ function valuesIn(reply: Reply, type: string): unknown[] {
   if (type === 'application/cbor') return [cborValue(reply)];
   if (type === 'application/json') return [JSON.parse(text)];
   if (type === 'application/msgpack') return [decodeMsgpack(bytes)];
-  if (type === 'application/vnd.winnow.frames+msgpack') return decodeMsgpackFrames(bytes);
+  if (type.endsWith('+msgpack')) return decodeMsgpackFrames(bytes);
   if (type === 'application/x-ndjson')
     return text
       .trimEnd()

@@ -1,6 +1,8 @@
-/** A JSON page that is written as bytes is exactly what `JSON.stringify` gives for its records as objects. */
+/** A page that is written as bytes is exactly what an encoder gives for its records as objects. */
 import { expect, test } from 'vitest';
+import { encodeMsgpack } from '../../../../src/api/msgpack.js';
 import { writeJsonPage } from '../../../../src/engine/scan/pages/json-page.js';
+import { writeMsgpackPage } from '../../../../src/engine/scan/pages/msgpack-records.js';
 import { REPLY_FORMATS } from '../../../../src/engine/segment/formats.js';
 import { encodeHeaders } from '../../../../src/engine/segment/header-encode.js';
 import { writeU32 } from '../../../../src/engine/segment/little-endian.js';
@@ -10,57 +12,16 @@ import {
   MARK_ODD_HEADERS,
   PLAIN_MARKS_AT,
 } from '../../../../src/engine/segment/plain-frame.js';
-import { JSON_NOTATION, recordMembers } from '../../../../src/engine/segment/record-parts.js';
-import { Random } from '../../../support/datasets/random.js';
+import { recordMembers } from '../../../../src/engine/segment/record-parts.js';
+import { random, randomBytes, randomHeaders, randomU64, sometimes } from '../../../support/random/random-stored.js';
 import { encodeIggySegment } from '../../../support/segment/iggy-frames.js';
-
-const random = new Random();
-const TEXTS = [
-  'a',
-  'trace-id',
-  'Malmö 衛星 🛰',
-  '\ufeffx',
-  '\u2028\x7f',
-  'a"b',
-  'a\\b',
-  'a\nb',
-  '\x1f',
-  ' '.repeat(255),
-];
-const EDGES = [0n, 10n, 10n ** 9n, 2n ** 31n, 2n ** 32n, 9n * 10n ** 15n, 2n ** 53n, 2n ** 63n, 2n ** 64n];
-const FLOATS = [0, -0, 1.5, -3, 1e21, 2 ** 53, 1e-7, Number.NaN, -Infinity];
-/** Bytes of each kind of header value from 3 (bool) to 15 (f64). */
-const WIDTHS = [1, 1, 2, 4, 8, 16, 1, 2, 4, 8, 16, 4, 8];
-
-const sometimes = (oneIn) => random.below(oneIn) === 0;
-const randomBytes = (length) => Uint8Array.from({ length }, () => random.pick([0, 1, 255, random.below(256)]));
-const randomU64 = () => BigInt.asUintN(64, random.pick(EDGES) + BigInt(random.between(-2, 2) * random.pick([1, 7919])));
-
-function randomValue(isOdd) {
-  const code = random.between(3, 15);
-  return random.pick([
-    { kind: 'string', value: random.pick(TEXTS) },
-    { kind: 'raw', value: randomBytes(random.between(isOdd ? 0 : 1, 9)) },
-    { kind: 'bool', value: sometimes(2) },
-    { kind: random.pick(['f32', 'f64']), value: random.pick(FLOATS) },
-    { kind: 'u64', value: randomU64() },
-    { kind: 'code', code, value: randomBytes(WIDTHS[code - 3]) },
-    isOdd
-      ? { kind: 'null', value: null }
-      : { kind: 'code', code: random.pick([2, 3, 6, 99, 255]), value: randomBytes(2) },
-  ]);
-}
 
 function randomFrame(format, hasPayload) {
   const isTombstone = format !== 'ndjson' && sometimes(8);
   const payload = randomBytes(hasPayload && !isTombstone ? random.below(sometimes(20) ? 2000 : 20) : 0);
   if (format === 'ndjson') return payload;
   const isOdd = sometimes(3);
-  const entries = Array.from({ length: random.below(4) }, () => ({
-    key: sometimes(8) ? randomBytes(random.between(isOdd ? 0 : 1, 3)) : random.pick(TEXTS),
-    keyCode: random.pick([1, 2, 12]),
-    value: randomValue(isOdd),
-  }));
+  const entries = randomHeaders(isOdd);
   const hasKey = format !== 'iggy' && !sometimes(3);
   if (hasKey) entries.push({ key: 'kafka.key', value: { kind: 'raw', value: randomBytes(random.below(9)) } });
   let headers = encodeHeaders(entries, true);
@@ -83,23 +44,45 @@ function pageOf(form, frames, offsets) {
   return { form, bytes, recordCount: frames.length, offset: (at) => offsets[at], position: (at) => positions[at] };
 }
 
+/** Turns a record of a JSON page into the one that MessagePack has. */
+function withBinaryValues(record, hasBinaryHeaders) {
+  const decode = (base64) => new Uint8Array(Buffer.from(base64, 'base64'));
+  const changed = structuredClone(record);
+  const convert = (names, to) => {
+    for (const name of names) if (typeof changed[name] === 'string') changed[name] = to(changed[name]);
+  };
+  convert(['key', 'header_block', 'payload'], decode);
+  convert(['timestamp', 'origin_timestamp'], BigInt);
+  for (const header of hasBinaryHeaders ? (changed.headers ?? []) : []) {
+    if (header.key_kind !== 2) header.key = decode(header.key);
+    if (header.value?.kind === 'raw') header.value.value = decode(header.value.value);
+  }
+  return changed;
+}
+
 const cases = Object.keys(REPLY_FORMATS).flatMap((format) => [
   [format, 'records'],
   [format, 'headers'],
 ]);
 
-test.each(cases)('random %s frames in the form %s give the bytes of JSON.stringify', (format, form) => {
+test.each(cases)('random %s frames in the form %s give the same members in JSON and MessagePack', (format, form) => {
   const hasPayload = form === 'records';
   for (let seed = 0; seed < 60; seed++) {
     random.place(1, seed);
     const frames = Array.from({ length: seed }, () => randomFrame(format, hasPayload));
     const offsets = frames.map(() => Number(randomU64() % 2n ** 53n));
     const records = frames.map((frame, at) =>
-      recordMembers(offsets[at], REPLY_FORMATS[format].partsOf(frame, hasPayload), JSON_NOTATION),
+      recordMembers(offsets[at], REPLY_FORMATS[format].partsOf(frame, hasPayload)),
     );
     const written = writeJsonPage({ id: 'é' }, format, pageOf(form, frames, offsets), 'next', false);
     const expected = Buffer.from(JSON.stringify({ id: 'é', records, continuation: 'next' }));
     expect(Buffer.from(written).toString('latin1')).toBe(expected.toString('latin1'));
+    const hasBinaryHeaders = seed % 2 === 0;
+    const maps = records.map((record) => withBinaryValues(record, hasBinaryHeaders));
+    const packed = writeMsgpackPage({ id: 'é' }, format, pageOf(form, frames, offsets), 'next', hasBinaryHeaders);
+    expect(Buffer.from(packed).toString('hex')).toBe(
+      Buffer.from(encodeMsgpack({ id: 'é', records: maps, continuation: 'next' })).toString('hex'),
+    );
   }
 });
 
