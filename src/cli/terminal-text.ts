@@ -3,6 +3,8 @@
  */
 import { escaped } from '../core/safe-text.js';
 
+export { figure } from '../core/figure.js';
+
 export const SCHEMA_FOLDED = "Kafka Connect's schema is folded. To see it, add --json.";
 
 /** Replaces control characters (also tabs and line ends) and bidirectional marks with JSON escapes. */
@@ -14,12 +16,6 @@ export function shown(text: string): string {
 export function cut(text: string, width: number): string {
   const characters = [...text];
   return characters.length <= width ? text : `${characters.slice(0, width - 1).join('')}…`;
-}
-
-/** Formats a number with thousands separators. */
-export function figure(value: number): string {
-  // The first call of `toLocaleString` loads locale data, which takes longer than a short scan.
-  return Number.isSafeInteger(value) ? String(value).replaceAll(/\B(?=(\d{3})+$)/g, ',') : value.toLocaleString('en');
 }
 
 /** Formats a whole percentage. Never rounds to 0% or 100%: 1 of 1,000 is `<1%`. */

@@ -52,7 +52,9 @@ it('searches a few lines on its own thread, which makes no code out of strings',
 });
 
 it("loads no locale data, no schemas of the API and no code of topics or views for a file's lines", async () => {
-  const run = await watch(GREP, UNCACHED);
+  // With so many lines, hints are made from a sample, whose size they name.
+  writeFileSync(join(cwd, 'some.ndjson'), `${'{"a":1}\n'.repeat(2000)}{"a":2}\n`);
+  const run = await watch(['grep', 'a == 2', 'some.ndjson'], UNCACHED);
   expect(run).toMatchObject({ ...FOUND, localeCalls: 0 });
   expect(run.loaded).not.toMatch(/scan-request\.cjs|\/(search|schema-registry|trial|compare-sample)\.cjs/);
 });

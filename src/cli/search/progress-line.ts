@@ -1,6 +1,7 @@
 /**
  * Shows a scan's progress on one line of the terminal. Prints nothing if the stream isn't a terminal.
  */
+import { figure } from '../../core/figure.js';
 import type { WriteStream } from 'node:tty';
 import { PROCESS_CLOCK } from '../../core/clock.js';
 
@@ -32,8 +33,7 @@ export class ProgressLine {
     const mib = bytes / (1024 * 1024);
     const rate = mib / Math.max((now - this.startedAt) / 1000, 0.001);
     this.showText(
-      `${examined.toLocaleString('en')} examined, ${matched.toLocaleString('en')} matched, ` +
-        `${mib.toFixed(0)} MiB, ${rate.toFixed(0)} MiB/s`,
+      `${figure(examined)} examined, ${figure(matched)} matched, ${mib.toFixed(0)} MiB, ${rate.toFixed(0)} MiB/s`,
     );
   }
 

@@ -153,6 +153,9 @@ function* storedLines(
   const delivered = pages.flatMap(({ offsets }) => offsets);
   const faults = new Map(pages.flatMap((page) => page.unevaluated.map(({ offset, reason }) => [offset, reason])));
   for (let index = 0, next = 0; index < examined; index++) {
+    // Only an inverted search wants the lines between those that were delivered.
+    if (!isInverted) index = (delivered[next] ?? Infinity) - chunk.firstOffset;
+    if (index >= examined) return;
     const offset = chunk.firstOffset + index;
     const isDelivered = delivered[next] === offset;
     if (isDelivered) next += 1;

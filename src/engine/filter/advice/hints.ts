@@ -10,6 +10,7 @@
  * - A hint speaks only of the records that were added, and says "all" only if each of them has shown the symptom.
  * - The state is plain data, under 500K characters.
  */
+import { figure } from '../../../core/figure.js';
 import { decodeJson } from '../../codec/json/decode.js';
 import { childOf, plainOf, unwrapped, type Value } from '../../codec/value.js';
 import { EXPRESSION_WORK_MAX } from '../../../core/limits/expression-limits.js';
@@ -280,7 +281,7 @@ export class Hints {
    * selected something, only hints about a mistake that may select wrong records are returned.
    */
   lines(sampled: number | 'all', hasSelected: boolean): HintLine[] {
-    const first = sampled === 'all' ? undefined : `the first ${sampled.toLocaleString('en')} records`;
+    const first = sampled === 'all' ? undefined : `the first ${figure(sampled)} records`;
     const isWanted = (hint: Hint): boolean =>
       (!hint.symptom.isGuess || first !== undefined) &&
       (maySelectWrongly(hint) || !(hasSelected || hint.suspect.isOptional || isOptionalField(hint)));
@@ -313,7 +314,7 @@ export class Hints {
       const names = [...new Set(forms.flatMap(({ name }) => name ?? []))];
       const isMixed = names.length > 1 || new Set(forms.flatMap(({ test }) => test ?? [])).size > 1;
       const start = (symptom.start ?? '') + (names.length > 0 ? `${names.join(' or ')} by the schema of ` : '');
-      const [count, total] = [counts[keyOf(symptom)]!, this.state.records].map((one) => one.toLocaleString('en'));
+      const [count, total] = [counts[keyOf(symptom)]!, this.state.records].map(figure);
       const some = `${count} of ${total} ${adjective || 'sampled '}records`;
       const every = first ?? (total === '1' ? `the only ${adjective}record` : `all ${total} ${adjective}records`);
       const all = count === total ? every : some;

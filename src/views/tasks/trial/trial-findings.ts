@@ -3,6 +3,7 @@
  * (docs/contract/filter-check.md "Hidden fields"). A likely leak, stall or typo is a `mistake`. What may be intended,
  * or can't be avoided, is a `note`.
  */
+import { figure } from '../../../core/figure.js';
 import { faultAdvice, faultText } from '../../../core/record/fault-advice.js';
 import type { Finding } from '../../../api/filter-request.js';
 import { findingAt } from '../../../api/findings.js';
@@ -23,8 +24,8 @@ const KEY_HIDDEN =
   'key, add record.key to `keep` or `hash`.';
 
 const CUT =
-  `Some fields of a record or schema weren't compared. The check takes at most ${FIELDS_MAX.toLocaleString('en')}, and ` +
-  `none below ${ENTERED_DEPTH_MAX} levels or a path of over ${ENTERED_PATH_LENGTH_MAX.toLocaleString('en')} characters. ` +
+  `Some fields of a record or schema weren't compared. The check takes at most ${figure(FIELDS_MAX)}, and ` +
+  `none below ${ENTERED_DEPTH_MAX} levels or a path of over ${figure(ENTERED_PATH_LENGTH_MAX)} characters. ` +
   "The view's lists still apply to all.";
 
 const VERSIONS_CUT =
