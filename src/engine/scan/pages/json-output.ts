@@ -130,32 +130,3 @@ export class JsonOutput {
     this.view = new DataView(grown.buffer);
   }
 }
-
-let keptOutput = new JsonOutput();
-
-/**
- * Returns an object with `members`, which must not be empty, then the page's records or offsets, and then
- * `continuation`. A frame ends with a newline. The next call overwrites the result.
- */
-export function writeJsonPage(
-  members: object,
-  format: FrameFormat,
-  page: OpenPage,
-  continuation: string,
-  isFramed: boolean,
-): Uint8Array {
-  const output = keptOutput;
-  output.length = 0;
-  output.json(JSON.stringify(members));
-  // Take back the closing brace.
-  output.length -= 1;
-  if (page.form === 'offsets') output.json(`,"offsets":${JSON.stringify(page.offsets())}`);
-  else if (page.form !== 'count') {
-    output.json(',"records":[');
-    writeRecords(output, format, page);
-    output.json(']');
-  }
-  output.json(`,"continuation":${JSON.stringify(continuation)}}${isFramed ? '\n' : ''}`);
-  if (output.bytes.length > KEPT_BYTES_MAX) keptOutput = new JsonOutput();
-  return output.bytes.subarray(0, output.length);
-}
