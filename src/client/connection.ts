@@ -138,9 +138,8 @@ export class Connection {
     const exchange = await this.open(ask, accept);
     try {
       const { response } = exchange;
-      const body = await exchange.wait<ArrayBuffer | string>(
-        exchange.hasType(RECORDS_TYPE) ? response.arrayBuffer() : response.text(),
-      );
+      const isMsgpack = accept.includes(RECORDS_TYPE) && exchange.hasType(RECORDS_TYPE);
+      const body = await exchange.wait<ArrayBuffer | string>(isMsgpack ? response.arrayBuffer() : response.text());
       this.options.patience?.noteAnswer();
       return (typeof body === 'string' ? JSON.parse(body) : decodeMsgpack(new Uint8Array(body))) as T;
     } catch (cause) {
