@@ -61,7 +61,7 @@ function haveSameRecords(pages: readonly PlainPage[], times: readonly ExaminedTi
 }
 
 function findingsOf(
-  { countBy }: SearchQuery,
+  { countBy, lines }: SearchQuery,
   { cursor, from, to }: Window,
   pages: readonly PlainPage[],
   faultsOfView: readonly RecordFault[],
@@ -93,9 +93,11 @@ function findingsOf(
     const unprinted = page.unprinted && new Set(page.unprinted);
     for (const [at, one] of recordsOf({ ...page, unprinted: undefined }).entries()) {
       const { offset, format, hasPayload } = one;
-      const frame = new Uint8Array(one.frame);
+      const isPrinted = unprinted?.has(at) === false;
+      // PERF: grep's lines go to no other task, so they can share the buffers of Node's pool.
+      const frame = isPrinted && lines?.isLog === true ? Buffer.from(one.frame) : new Uint8Array(one.frame);
       const record = { partition, offset, format, hasPayload, frame, fault: one.fault };
-      add(offset, one.fault, Object.assign(record, label, unprinted?.has(at) === false && { isPrinted: true }));
+      add(offset, one.fault, Object.assign(record, label, isPrinted && { isPrinted }));
     }
     const reasons = new Map(unevaluated.map(({ offset, reason }) => [offset, reason]));
     if (frames === undefined)

@@ -27,7 +27,7 @@ import {
   SPAN_BUDGETS,
   SPAN_BYTES_MIN,
   SPAN_MS,
-  SPAN_PRINTED_BYTES,
+  SPANS_PRINTED_BYTES,
   STRIDE_LINES,
 } from '../reader/limits.js';
 
@@ -91,7 +91,8 @@ export async function grepSpans(
     }
     if (!isWhole) break;
     const printedBytes = pages.reduce((sum, { frames }) => sum + (frames?.bytes.length ?? 0), 1);
-    const fittingBytes = Math.ceil(((turn.span.end - turn.span.start) * SPAN_PRINTED_BYTES) / printedBytes);
+    const printedBytesMax = SPANS_PRINTED_BYTES / (run.workers + 1);
+    const fittingBytes = Math.ceil(((turn.span.end - turn.span.start) * printedBytesMax) / printedBytes);
     wantedBytes = Math.min(wantedBytes, Math.max(fittingBytes, SPAN_BYTES_MIN));
     run.status?.noteFilePosition(turn.span.end);
     for (const page of pages) if (!stop.aborted) await take(findingsOf(page, place.line - 1));

@@ -41,8 +41,11 @@ export const SPAN_BUDGETS = { count: 32_768, pages: 16 } as const;
  */
 export const PRINT_BUDGETS = { max_reply_bytes: MIB, pages: 128 } as const;
 
-/** `winnow grep` sizes spans to print at most about this much. Holding more would start full garbage collections. */
-export const SPAN_PRINTED_BYTES = 4 * MIB;
+/**
+ * `winnow grep` sizes spans so that those in progress print at most about this much together. Holding more would start
+ * full garbage collections, and smaller spans would add to the time for starting scans.
+ */
+export const SPANS_PRINTED_BYTES = 32 * MIB;
 
 /** How many bytes are searched for a cut: few at first, then enough for two lines of the default payload limit. */
 export const CUT_SEARCH_BYTES: readonly number[] = [4096, 64 * 1024, 2 * MIB];
