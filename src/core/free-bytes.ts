@@ -8,3 +8,11 @@ export function freeBytes({ buffer, length }: Uint8Array): void {
   if (length === 0 || length !== buffer.byteLength || !(buffer instanceof ArrayBuffer)) return;
   buffer.transfer(0);
 }
+
+/**
+ * Call it before the hot code runs in a thread that will free or transfer buffers. PERF: when a thread first does so,
+ * V8 discards all its optimised code that reads a typed array.
+ */
+export function prepareToFreeBytes(): void {
+  freeBytes(new Uint8Array(1));
+}

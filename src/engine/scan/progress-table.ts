@@ -354,8 +354,9 @@ export class ProgressTable {
   }
 
   hint(row: Row): ContinuationHint {
+    // PERF: `| 0` makes the index a small integer again. As a double, it would change the shape of the record loop.
     const at = row * COLUMNS;
-    const hint = { segment: this.cells[at + HINT_SEGMENT]!, position: this.cells[at + HINT_POSITION]! };
+    const hint = { segment: this.cells[at + HINT_SEGMENT]! | 0, position: this.cells[at + HINT_POSITION]! };
     const proof = this.cells[at + HINT_PROOF]!;
     return proof < 0 ? hint : { ...hint, proof };
   }

@@ -3,6 +3,7 @@
  * A terminal gets colours, and control characters as escapes, in records and in file names.
  */
 import { fstatSync } from 'node:fs';
+import { freeBytes, prepareToFreeBytes } from '../../../core/free-bytes.js';
 import { bufferOf } from '../../../core/record/buffer-of.js';
 import { masked } from '../../../core/safe-text.js';
 import { csvLine } from '../../../engine/scan/lines/format-line.js';
@@ -10,7 +11,7 @@ import type { LinePrint } from '../../../engine/scan/plan/spec.js';
 import { COLOURED_CHARACTERS_MAX } from '../../input/limits.js';
 import type { GrepArguments } from './arguments.js';
 import type { Row } from './columns.js';
-import { freeBytes, type PrintedLines } from './printed-lines.js';
+import type { PrintedLines } from './printed-lines.js';
 import type { Payloads } from '../payloads.js';
 import type { GrepStatus } from './status.js';
 import type { Tally } from './tally.js';
@@ -74,6 +75,7 @@ export class GrepPrinter {
     this.status = status;
     const names = paths.map((path) => JSON.stringify(path));
     this.print = { form: this.chooseForm(), names, isVerbatim: options.verbatim === true, hasRaw: options.raw };
+    if (this.print.form !== 'nothing' && (options.countBy ?? options.every) === undefined) prepareToFreeBytes();
     this.namesInputs = namesInputs || options.withFilename === true;
     this.isColoured =
       options.color === 'auto' ? this.isTerminal && !NO_COLOR && TERM !== 'dumb' : options.color === 'always';
@@ -97,7 +99,7 @@ export class GrepPrinter {
     const isLarge = bytes.length >= OWN_WRITE_BYTES_MIN;
     if (isLarge) void this.flush();
     this.add(bytes);
-    if (isLarge && hasPrefix) return this.flush().then(() => freeBytes(bytes));
+    if (isLarge && hasPrefix) return this.flush().then(() => freeBytes(new Uint8Array(bytes.buffer)));
     if (isLarge || this.isFull) return this.flush();
   }
 

@@ -70,14 +70,6 @@ export class PrintedLines {
   }
 }
 
-/**
- * Frees the memory of bytes that are written, and so empties all views of it. PERF: left to V8, such buffers start a
- * full garbage collection every few megabytes.
- */
-export function freeBytes({ buffer }: Uint8Array): void {
-  (buffer as ArrayBuffer).transfer(0);
-}
-
 /** Yields a page's printed lines and its other records in order. */
 export function* splitPage<Match>(
   page: PlainPage,

@@ -5,6 +5,7 @@
  * For example, with `-m 2` and the records match, bad, match, match, it prints the first, reports the second, prints
  * the third, and stops. The readers see that in `signal`.
  */
+import { freeBytes } from '../../../core/free-bytes.js';
 import type { Path } from '../../../core/record/path.js';
 import { formatRecord, formatRow, partsToPrint } from '../../../engine/scan/lines/format-line.js';
 import { isInRange } from '../../../engine/scan/lines/line-time.js';
@@ -15,7 +16,7 @@ import { troubleText } from '../../input/trouble.js';
 import { isTooLarge } from '../payloads.js';
 import type { InputReports } from './input-reports.js';
 import { noTimeText, timeUsAt, zoneNote } from './line-times.js';
-import { freeBytes, PrintedLines, type PrintedRecord } from './printed-lines.js';
+import { PrintedLines, type PrintedRecord } from './printed-lines.js';
 import { faultOf, noteMissingSchema } from './record-faults.js';
 import type { InputReport } from './report.js';
 import type { GrepMatch, GrepResult } from './search.js';
@@ -96,7 +97,7 @@ export class Selection {
     for (const found of records) {
       if (this.isStopped) break;
       if (found instanceof PrintedLines) {
-        pages.add(found.pageBytes);
+        if (prints) pages.add(found.pageBytes);
         found.count = Math.min(found.count, this.limit - this.selected);
         const printing = prints ? printer.lines(this.reports.whole.origin, found) : undefined;
         this.addSelected(this.reports.whole, found.count);

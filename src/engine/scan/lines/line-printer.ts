@@ -8,6 +8,7 @@
  * outside, and the first that has a value for each printed field.
  */
 import { Refusal } from '../../../core/error-codes.js';
+import { prepareToFreeBytes } from '../../../core/free-bytes.js';
 import { bufferOf } from '../../../core/record/buffer-of.js';
 import { compressionOf } from '../../../core/record/compression.js';
 import { escaped } from '../../../core/safe-text.js';
@@ -70,6 +71,7 @@ export class LinePrinter implements MatchPrinter {
     this.frame = spec.isLog === true ? writer.frame : this.line;
     this.mayDecode = filter.codec !== 'headers_only' && decoder.format !== 'ndjson';
     const { names = [], form } = spec.print ?? {};
+    if (form !== undefined && form !== 'nothing') prepareToFreeBytes();
     this.heads = names.map((name, at) =>
       Buffer.from(form === 'csv' ? (at === 0 ? '' : ',') : `${at === 0 ? '{' : ','}${name}:`),
     );

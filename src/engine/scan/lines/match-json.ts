@@ -182,11 +182,13 @@ export class MatchJson {
     const start = slots.starts[index]!;
     const end = slots.ends[index]!;
     if (quoteBytesOf(kind) !== 0 && !(kind === SLOT_STRING && STARTS_WORD[bytes[start]!] === 1)) return -1;
+    let length = to;
     for (let at = start; at < end; at++) {
-      if (bytes[at] === COMMA || bytes[at] === SEMICOLON) return -1;
-      out[to + at - start] = bytes[at]!;
+      const byte = bytes[at]!;
+      if (byte === COMMA || byte === SEMICOLON) return -1;
+      out[length++] = byte;
     }
-    return to + end - start;
+    return length;
   }
 
   /** Returns the JSON of a printed field. */
