@@ -101,34 +101,36 @@ class PayloadField implements FieldReader {
 
   encode(writer: ValueWriter): boolean {
     const { whole, value } = this;
-    if (whole.texts.record.isPayloadNull || !this.isPrintedAsFound() || !this.isDetermined()) return false;
+    const kind = whole.texts.record.isPayloadNull ? undefined : this.findKind();
+    if (kind === undefined || !this.isDetermined(kind)) return false;
     // The reader of the whole payload has no slot, so it stands for a missing value.
-    writer.append(value.presence === 'default' ? whole : value, 'whole');
+    writer.append(kind === SLOT_MISSING && value.presence === 'default' ? whole : value, 'whole');
     return true;
   }
 
   json(match: Match): string | undefined | null {
     const { value } = this;
     if (value.texts.record.isPayloadNull) return this.parents.length === 0 ? 'null' : undefined;
-    if (!this.isPrintedAsFound()) return null;
-    if (hasNoValue(value)) return undefined;
-    if (!this.isDetermined()) return this.asStored(match) ?? null;
+    const kind = this.findKind();
+    if (kind === undefined) return null;
+    if (hasNoValue(kind)) return undefined;
+    if (!this.isDetermined(kind)) return this.asStored(match) ?? null;
     const json = printed(valueInSlot(value), this.padsTimes);
     return json.includes(REPLACEMENT) ? null : json;
   }
 
-  /** True if the path leads to the same value in the printed payload as in the filter's. */
-  private isPrintedAsFound(): boolean {
+  /** Returns the value's kind, or undefined if the path leads to another value in the printed payload than in the filter's. */
+  private findKind(): number | undefined {
     const { whole, value, parents, typeUrls, indexed } = this;
-    if (whole.read() !== NO_REASON || whole.texts.record.needsGuards) return false;
-    for (let at = 0; at < parents.length; at++) if (!isPrintedAsSeen(parents[at]!)) return false;
-    return !hasNoValue(value) || (typeUrls.every(isMissing) && !indexed.some(isObject));
+    if (whole.read() !== NO_REASON || whole.texts.record.needsGuards) return undefined;
+    for (let at = 0; at < parents.length; at++) if (!isPrintedAsSeen(parents[at]!)) return undefined;
+    const kind = printedKind(value);
+    return !hasNoValue(kind) || (typeUrls.every(isMissing) && !indexed.some(isObject)) ? kind : undefined;
   }
 
   /** False for what JSON prints as it is written: `1.0` is not `1.00`, and escapes count towards a value's length. */
-  private isDetermined(): boolean {
+  private isDetermined(kind: number): boolean {
     const { value } = this;
-    const kind = printedKind(value);
     const plain = kind & SLOT_PLAIN;
     if (plain === SLOT_DOUBLE) return !this.isPlainJson();
     if (plain === SLOT_STRING_ESCAPED && this.isPlainJson())
@@ -233,8 +235,8 @@ function isObject({ kind }: ValueReader): boolean {
 }
 
 /** True for an unset Protobuf wrapper too. */
-function hasNoValue(value: ValueReader): boolean {
-  return (printedKind(value) & SLOT_PLAIN) === SLOT_MISSING;
+function hasNoValue(kind: number): boolean {
+  return (kind & SLOT_PLAIN) === SLOT_MISSING;
 }
 
 function isMissing(value: ValueReader): boolean {
@@ -243,6 +245,8 @@ function isMissing(value: ValueReader): boolean {
 
 /** False for a value such as a `Timestamp`, whose `seconds` a filter sees although it is printed as a text. */
 function isPrintedAsSeen(parent: ValueReader): boolean {
+  // PERF: most parents are plain objects, whose presence needn't be looked up.
+  if (parent.kind < SLOT_TYPED) return true;
   const kind = printedKind(parent);
   return kind < SLOT_TYPED || (kind !== SLOT_UNSET && meaningOf(parent) === 'message');
 }
