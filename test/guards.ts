@@ -6,7 +6,7 @@
 
 /** Readers get each match once and in order, and nothing else. */
 const AGAINST_LOSS = [
-  // The listener, in front of a mock cluster
+  // The proxy, in front of a mock cluster
   'views/drift/drift.long',
   'views/proxy/fetch/fetches.long',
   'views/proxy/fetch/gaps.long',
@@ -46,7 +46,7 @@ const AGAINST_LOSS = [
   'engine/rewrite/altered-tables.long',
   'views/topics/properties.long',
   'views/topics/stated-tables.long',
-  // The listener, with real brokers and clients
+  // The proxy, with real brokers and clients
   'integration/clients/defaults.long',
   'integration/clients/joined-batches.long',
   'integration/clients/position.long',
@@ -54,16 +54,16 @@ const AGAINST_LOSS = [
   'integration/deploy/handover.long',
   'integration/kafka/copy-offsets.plain',
   'integration/kafka/undo.long',
-  'integration/listener/cluster.long',
-  'integration/listener/consumers.long',
-  'integration/listener/start-commits.long',
-  'integration/listener/group-filters.long',
-  'integration/listener/many-views.long',
-  'integration/listener/overlapping-producers.long',
-  'integration/listener/per-client.long',
-  'integration/listener/restart.long',
-  'integration/listener/tenant-groups.long',
-  'integration/listener/why.long',
+  'integration/proxy/cluster.long',
+  'integration/proxy/consumers.long',
+  'integration/proxy/start-commits.long',
+  'integration/proxy/group-filters.long',
+  'integration/proxy/many-views.long',
+  'integration/proxy/overlapping-producers.long',
+  'integration/proxy/per-client.long',
+  'integration/proxy/restart.long',
+  'integration/proxy/tenant-groups.long',
+  'integration/proxy/why.long',
   'integration/life/lives',
   'integration/life/mistakes.long',
   'integration/progress/differential.long',
@@ -167,7 +167,7 @@ const AGAINST_LEAKS = [
   'views/proxy/rights',
   'views/proxy/rights-guard',
   'views/topics/host-acls',
-  'integration/listener/client-rights.long',
+  'integration/proxy/client-rights.long',
   'views/proxy/view-logs/private-views.long',
   'views/proxy/view-logs/revocation.plain',
   'views/proxy/view-logs/rights.long',
@@ -223,9 +223,9 @@ export const GUARDS: readonly string[] = [...AGAINST_LOSS, ...AGAINST_LEAKS];
  */
 export const LEFT_TO_RELEASE: Readonly<Record<string, readonly string[]>> = {
   // view-logs/simulation has cut logs.
-  'integration/listener/cluster.long': ["a view's readers go back"],
-  // listener/start-commits has a deleted group. This needs Kafka's commands.
-  'integration/listener/start-commits.long': ['kafka-consumer-groups shows the lag'],
+  'integration/proxy/cluster.long': ["a view's readers go back"],
+  // proxy/start-commits has a deleted group. This needs Kafka's commands.
+  'integration/proxy/start-commits.long': ['kafka-consumer-groups shows the lag'],
   // These repeat a rule with another client, or with real ones where view-logs/private-views has a mock.
   'integration/private-views/hidden-fields.long': ["Connect's JsonConverter"],
   'integration/private-views/logins.long': [

@@ -63,11 +63,11 @@ it('runs all of a file at a release if it loops over the heavy clients', () => {
 });
 
 it('repeats the tests of clients and clusters without kafka.fetch_once', () => {
-  const names = ['clients/defaults.long', 'clients/traps.long', 'listener/cluster.long', 'listener/restart.long'];
+  const names = ['clients/defaults.long', 'clients/traps.long', 'proxy/cluster.long', 'proxy/restart.long'];
   expect(filesWithoutFetchOnce('release')).toEqual(
     expect.arrayContaining(names.map((name) => `test/integration/${name}.test.ts`)),
   );
-  expect(filesWithoutFetchOnce('nightly')).toContain(pathOf('integration/listener/server-names.release'));
+  expect(filesWithoutFetchOnce('nightly')).toContain(pathOf('integration/proxy/server-names.release'));
 });
 
 it.each(SUITES)('has a script that runs all of the %s suite', (suite) => {
@@ -79,6 +79,6 @@ it.each(SUITES)('has a script that runs all of the %s suite', (suite) => {
 it('repeats only the release tests of a file, unless its other tests differ at a release', () => {
   const files = filesRepeatedForReleaseTests();
   expect(files).toContain('test/core/value-tape.slow.test.ts');
-  expect(files).not.toContain('test/integration/listener/cluster.long.test.ts');
+  expect(files).not.toContain('test/integration/proxy/cluster.long.test.ts');
   expect(files.filter((file) => !contains(file, /\breleaseTests?\(/))).toEqual([]);
 });

@@ -36,7 +36,7 @@ export const FULL_AT_RELEASE: readonly string[] = [
   'integration/clients/defaults.long',
   'integration/clients/joined-batches.long',
   'integration/clients/traps.long',
-  'integration/listener/cluster.long',
+  'integration/proxy/cluster.long',
   'integration/progress/distant-differential.long',
   // Other clusters, protocols, versions of requests and commands
   'integration/docs/commands.long',
@@ -59,7 +59,7 @@ export const FULL_AT_RELEASE: readonly string[] = [
 
 /** These run some of their brokers or logins at a release, and the others at night. */
 export const REST_AT_NIGHT: readonly string[] = [
-  'integration/listener/deployment.release',
+  'integration/proxy/deployment.release',
   'integration/private-views/clients.release',
 ];
 
@@ -90,7 +90,7 @@ export function filesOf(suite: Suite): string[] {
  * suite has the guards, and the nightly suite the others.
  */
 export function filesWithoutFetchOnce(suite: Suite): string[] {
-  return ['clients', 'kafka', 'listener']
+  return ['clients', 'kafka', 'proxy']
     .flatMap((folder) => filesIn(`test/integration/${folder}`))
     .filter((file) => file.endsWith('.test.ts') && contains(file, READS_VIEWS))
     .filter((file) => !file.endsWith('/per-client.long.test.ts'))

@@ -361,7 +361,7 @@ describe('the imports', () => {
     expect([...notBundled, ...pinnedOnly].sort()).toEqual(installed.sort());
   });
 
-  it("lets the imports of the listener's fetch path run one way", () => {
+  it("lets the imports of the proxy's fetch path run one way", () => {
     const layers = ['passes', 'view-logs', 'fetch'].map((name) => `src/views/proxy/${name}/`);
     const layerOf = (path: string): number => layers.findIndex((layer) => path.startsWith(layer));
     const faults = source
@@ -458,7 +458,7 @@ describe('the files', () => {
     expect(source.filter(({ path, text }) => !chooses.test(path) && asks.test(text)).map(({ path }) => path)).toEqual(
       [],
     );
-    // These measure the groups of the Kafka listener, whose offsets are in Kafka.
+    // These measure the groups of the Kafka proxy, whose offsets are in Kafka.
     const users = source.filter(
       ({ path, text }) =>
         ['run', 'status', 'samples', 'search'].includes(folderOf(path)) &&

@@ -75,8 +75,8 @@ export function newTaskRunner(
     batches.lists.sweep();
     try {
       const { schemaCache, compilations } = runner.compiler;
-      const isOfListener = PROXY_TASK_KINDS.includes(task.kind);
-      schemaCache.use(setup.registries?.get(isOfListener ? setup.listenersRegistry : task.registry));
+      const isOfProxy = PROXY_TASK_KINDS.includes(task.kind);
+      schemaCache.use(setup.registries?.get(isOfProxy ? setup.proxyRegistry : task.registry));
       schemaCache.learn(task.answers);
       const emptiedBefore = stringsEmptied();
       const { pauses } = compilations;

@@ -13,7 +13,7 @@ import { endingWithUs } from '../../test/support/installed.js';
 import { orbitDataset } from '../../test/support/datasets/orbit.js';
 import { missingForKafka } from '../support/java-consumer.js';
 import { whenStarted } from '../../test/support/service-process.js';
-import { fetchKafka } from './listener.js';
+import { fetchKafka } from './proxy.js';
 import { kafkaClient, type LiveTopics, topicsInFolder, topicsOnBroker, type Written } from './live-topics.js';
 import { SILENCE_MS } from './service.js';
 

@@ -7,7 +7,7 @@ import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { checkGroups } from './groups.js';
-import { showListener } from './listener.js';
+import { showProxy } from './proxy.js';
 import { nextCommands } from './next-commands.js';
 import { say, tellStory } from './story.js';
 
@@ -49,7 +49,7 @@ try {
   const brokerRecords = countOf('broker', options.broker, 0);
   const folder = resolve(options.folder);
   if (options.ui) await showConsole(records, !options['no-open']);
-  if (brokerRecords > 0) await showListener(brokerRecords);
+  if (brokerRecords > 0) await showProxy(brokerRecords);
   await tellStory(folder, records);
   if (webhooks > 0) await checkGroups(records, webhooks);
   if (brokerRecords === 0) console.log(WITHOUT_BROKER);

@@ -16,7 +16,7 @@ import { PATIENT_SETTINGS } from '../../test/support/service-process.js';
 import { inTurns } from '../support/harness.js';
 import { builtLastRelease } from '../support/last-release.js';
 import { integer } from '../support/option-values.js';
-import { startListener } from './stage.js';
+import { startProxy } from './stage.js';
 import { printHead, printRow, rangeOf, ratiosOf } from './table.js';
 
 const RECORDS = 20_000;
@@ -67,7 +67,7 @@ async function runStages(dist: string): Promise<Run> {
     );
     const settings = { ...PATIENT_SETTINGS, WINNOW_KAFKA_PRIVATE_BASES: TOPIC };
     const url = brokerUrl(`localhost:${port}`, true, undefined);
-    const { service, winnow } = await startListener(url, join(folder, 'catalog.db'), { dist, settings });
+    const { service, winnow } = await startProxy(url, join(folder, 'catalog.db'), { dist, settings });
     started.unshift(service);
     const file = join(folder, 'tenants.toml');
     const command = [join(dist, 'src/cli/main.js'), 'apply', file, '--address', service.address];

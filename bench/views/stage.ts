@@ -1,4 +1,4 @@
-/** A real broker, the built service with its Kafka listener, and Kafka's Java consumer, each in its own process. */
+/** A real broker, the built service with its Kafka proxy, and Kafka's Java consumer, each in its own process. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -17,7 +17,7 @@ export const BATCH_RECORDS = 25;
 export interface Stage {
   /** `HOST:PORT` of each. */
   readonly broker: string;
-  readonly listener: string;
+  readonly proxy: string;
   /** Writes the change records to a new topic of one partition. */
   fill(topic: string, codec: string): Promise<void>;
   /** Creates a view with that filter, and returns the filter's text. */
@@ -41,7 +41,7 @@ const slotBelow = (percent: number): number => Math.round(percent * 100);
 
 const filterOf = (percent: number) => ({ dialect: 'cel', filter: `source.slot < ${slotBelow(percent)}` }) as const;
 
-export interface Listener {
+export interface RunningProxy {
   readonly service: ServiceProcess;
   readonly address: string;
   /** That of `address`, and the one that stands for the broker. */
@@ -49,7 +49,7 @@ export interface Listener {
   readonly winnow: Client.Winnow;
 }
 
-export interface ListenerOptions {
+export interface ProxyOptions {
   /** The folder of another build. */
   readonly dist?: string | undefined;
   /** As environment variables. */
@@ -57,8 +57,8 @@ export interface ListenerOptions {
   readonly nodeArguments?: readonly string[];
 }
 
-/** Starts a service whose listener stands before `broker`. `catalog` is a file. */
-export async function startListener(broker: string, catalog: string, options: ListenerOptions): Promise<Listener> {
+/** Starts a service whose proxy stands before `broker`. `catalog` is a file. */
+export async function startProxy(broker: string, catalog: string, options: ProxyOptions): Promise<RunningProxy> {
   const { dist = fileURLToPath(new URL('../..', import.meta.url)), nodeArguments } = options;
   const ports = await freePorts(2);
   const address = `127.0.0.1:${ports[0]}`;
@@ -82,7 +82,7 @@ export async function startListener(broker: string, catalog: string, options: Li
 }
 
 export async function onStage<Result>(records: number, work: (stage: Stage) => Promise<Result>): Promise<Result> {
-  const folder = mkdtempSync(join(tmpdir(), 'winnow-listener-'));
+  const folder = mkdtempSync(join(tmpdir(), 'winnow-proxy-'));
   const started: { stop(): Promise<void> }[] = [];
   try {
     const broker = await startKafkaBroker({ settings: ['auto.create.topics.enable=true'] });
@@ -93,13 +93,13 @@ export async function onStage<Result>(records: number, work: (stage: Stage) => P
     const catalog = join(folder, 'catalog.db');
     const {
       service,
-      address: listener,
+      address: proxy,
       winnow,
-    } = await startListener(broker.address, catalog, { settings: PATIENT_SETTINGS });
+    } = await startProxy(broker.address, catalog, { settings: PATIENT_SETTINGS });
     started.push(service);
     return await work({
       broker: broker.address,
-      listener,
+      proxy,
       async fill(topic, codec) {
         await consumer.ask(`fill ${topic} ${codec} ${lines} ${BATCH_RECORDS}`);
       },

@@ -17,7 +17,7 @@ import { PATIENT_SETTINGS } from '../../test/support/service-process.js';
 import { Checksum, inTurns } from '../support/harness.js';
 import { builtLastRelease } from '../support/last-release.js';
 import { integer } from '../support/option-values.js';
-import { startListener } from './stage.js';
+import { startProxy } from './stage.js';
 import { printHead, printRow, rangeOf, ratiosOf } from './table.js';
 
 const TOPIC = 'orders';
@@ -82,7 +82,7 @@ async function runStages(dist: string): Promise<Run> {
     await client.createTopic(TOPIC, {}, PARTITIONS.length);
     await writeMatches(client);
     const catalog = join(folder, 'catalog.db');
-    const { service, address, winnow } = await startListener(broker.address, catalog, {
+    const { service, address, winnow } = await startProxy(broker.address, catalog, {
       dist,
       settings: PATIENT_SETTINGS,
     });

@@ -1,6 +1,6 @@
 /**
  * The reply of `GET /v1/capabilities`: the supported dialects, codecs, formats and limits. Also those of `GET /v1/me`
- * and `GET /v1/kafka`: what the caller may do, and how the Kafka listener is set up.
+ * and `GET /v1/kafka`: what the caller may do, and how the Kafka proxy is set up.
  */
 import * as Type from 'typebox';
 import { ENGINE_NAMES, type EngineName } from '../core/engine.js';

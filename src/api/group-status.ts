@@ -63,7 +63,7 @@ const OFFSET_MEMBERS = {
 
 const PartitionStatusSchema = Type.Object({ ...OFFSET_MEMBERS, ...SHARED_MEMBERS });
 
-const ListenerCountsSchema = Type.Object(
+const ProxyCountsSchema = Type.Object(
   {
     reads: Uint53,
     records_examined: Uint53,
@@ -78,7 +78,7 @@ const ListenerCountsSchema = Type.Object(
 
 /** What only the answering replica knows. */
 const REPLICA_MEMBERS = {
-  listener: Type.Optional(ListenerCountsSchema),
+  listener: Type.Optional(ProxyCountsSchema),
   waiting: Type.Optional(
     Type.Array(PartitionWaitSchema, { description: "The partitions that wait in this replica's Kafka listener." }),
   ),

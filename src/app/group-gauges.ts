@@ -97,7 +97,7 @@ export class GroupGauges implements GaugeRounds {
     metrics.replaceGauges({
       ...figures.series(),
       group_match_lag: isTrusted ? this.#matchLags : [],
-      // Only a replica with the listener knows of views. And counts that are all 0 would look like good news.
+      // Only a replica with the proxy knows of views. And counts that are all 0 would look like good news.
       ...((kafka === undefined || (!isTrusted && kafka.lastTopics() === undefined)) && {
         views: [],
         view_conditions: [],

@@ -49,15 +49,15 @@ export interface RuntimeOptions<Pool extends TaskPool = TaskPool> extends Pick<
   readonly schemas: readonly (IdentifiedSchema & Pick<RegisteredSchema, 'file' | 'bytes'>)[];
   /** The default registry. */
   readonly registry?: RegistrySettings | undefined;
-  /** The broker whose registry the Kafka listener and its views use. */
-  readonly listenersCluster?: string | undefined;
+  /** The broker whose registry the Kafka proxy and its views use. */
+  readonly proxyCluster?: string | undefined;
   /** Newest first. The first key signs, all of them verify. */
   readonly continuationKeys: readonly Uint8Array[];
   /** Where workers find the column cache. Without it they use none. */
   readonly columns?: ColumnSetup | undefined;
   /** Called with the duration of each wait that a broker's quota imposes on Winnow. */
   readonly onThrottle?: (ms: number) => void;
-  /** `kafka.cache_max`, for a runtime that serves the Kafka listener. */
+  /** `kafka.cache_max`, for a runtime that serves the Kafka proxy. */
   readonly cacheBytesMax?: number | undefined;
   /** Called with unexpected exceptions (bugs in Winnow) that are thrown while a Fetch is filtered. */
   readonly onFetchFault?: (fault: unknown) => void;
@@ -71,9 +71,9 @@ export interface Runtime<Pool extends TaskPool = TaskPool> {
   readonly admission: Admission;
   readonly pool: Pool;
   readonly registries: Registries<OpenRegistry>;
-  /** The schemas fetched from the registry of the Kafka listener's cluster. */
+  /** The schemas fetched from the registry of the Kafka proxy's cluster. */
   readonly fetched: FetchedSchemas | undefined;
-  readonly listenersRegistry: string | undefined;
+  readonly proxyRegistry: string | undefined;
   /** Stops the pool and disconnects from the brokers. Call `runner.drain` first to let scans finish their pages. */
   close(): Promise<void>;
 }
@@ -89,7 +89,7 @@ export async function startRuntime<Pool extends TaskPool>(options: RuntimeOption
     Object.entries(config.brokers).map(([name, one]) => [name, openRemoteLog(name, one, onThrottle)]),
   );
   const registries = openRegistries(config, options.registry, schemas);
-  const { fetched, name: listenersRegistry } = registries.of(options.listenersCluster);
+  const { fetched, name: proxyRegistry } = registries.of(options.proxyCluster);
   // Tells workers how many tasks are queued. While none is urgent, a scan with nothing to send can run its next slice
   // without returning to the main thread. The counts are in shared memory, because a busy worker reads no messages.
   const turns = new Int32Array(new SharedArrayBuffer(TURNS_CELLS * Int32Array.BYTES_PER_ELEMENT));
@@ -121,7 +121,7 @@ export async function startRuntime<Pool extends TaskPool>(options: RuntimeOption
     stores: config.stores,
     schemas: schemas.map(({ id, hash, source }) => ({ id, hash, source })),
     registries: new Map(registries.all.map((one) => [one.name, one.options])),
-    listenersRegistry,
+    proxyRegistry,
     continuationKeys,
     payloadBytesMax: config.limits.max_payload_bytes,
     batchBytesMax: config.limits.batch_bytes_max,
@@ -158,7 +158,7 @@ export async function startRuntime<Pool extends TaskPool>(options: RuntimeOption
   let fetchFilter: FetchFilter | undefined;
   return {
     runner,
-    // Only the listener asks for it, so a command never loads its code.
+    // Only the proxy asks for it, so a command never loads its code.
     get fetchFilter() {
       const keptBytesMax = cacheBytesMax * CACHE_RESULTS_SHARE;
       return (fetchFilter ??= new FetchFilter({ ...deps, fetched, keptBytesMax, onFault: onFetchFault }));
@@ -167,7 +167,7 @@ export async function startRuntime<Pool extends TaskPool>(options: RuntimeOption
     pool,
     registries,
     fetched,
-    listenersRegistry,
+    proxyRegistry,
     close,
   };
 }

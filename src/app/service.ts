@@ -10,7 +10,7 @@ import { randomBytes } from 'node:crypto';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { type Config, readableBrokers } from '../config/load.js';
 import { computeMemoryShares } from '../config/memory-shares.js';
-import { listenersCluster, sharedRegistryWarning } from '../config/registries.js';
+import { proxyCluster, sharedRegistryWarning } from '../config/registries.js';
 import { COMMON_CODECS } from '../core/codecs.js';
 import { LoopDelayGuard } from '../server/admission/loop-delay.js';
 import { MemoryGuard } from '../server/admission/memory-guard.js';
@@ -24,7 +24,7 @@ import { readSchemaFolder } from '../connectors/registry/schema-folder.js';
 import { followBrokers, followCatalog, followRegistries } from '../config/followed-tls.js';
 import type { GivenSettings } from '../config/given.js';
 import type { ApiKey } from '../config/grant.js';
-import { NO_CATALOG } from '../config/listener-settings.js';
+import { NO_CATALOG } from '../config/kafka-proxy-settings.js';
 import { Renewals } from '../config/renewals.js';
 import { PROCESS_CLOCK, WALL_CLOCK } from '../core/clock.js';
 import { isLoopback } from '../core/loopback.js';
@@ -74,7 +74,7 @@ export interface Service {
   readonly address: string;
   /** The address to open in a browser. With TLS, its host is a name from the certificate, if that lists any. */
   readonly linkAddress: string;
-  /** `HOST:PORT` of the Kafka listener, if it is on. */
+  /** `HOST:PORT` of the Kafka proxy, if it is on. */
   readonly kafkaAddress?: string | undefined;
   /**
    * Replaces the API keys. A removed key stops working, and its running scans end. Throws `invalid_request` if the
@@ -218,7 +218,7 @@ async function startWithCatalog(config: Config, options: ServiceOptions, renewal
     runner: () => running().runner,
     index: () => index,
     isDraining: () => isDraining,
-    handover: () => kafka?.listener?.handover,
+    handover: () => kafka?.proxy?.handover,
     whyNotReady: readinessOf(isRunning, catalog, kafka, PROCESS_CLOCK),
   };
   const app = await buildApp(appOptions, RESOURCES, new GroupGauges(appOptions));
@@ -232,7 +232,7 @@ async function startWithCatalog(config: Config, options: ServiceOptions, renewal
     modules,
     schemas,
     registry: config.schemas.registry,
-    listenersCluster: listenersCluster(config),
+    proxyCluster: proxyCluster(config),
     continuationKeys: continuationKeys(config, log),
     onThrottle: (ms) => metrics.recordThrottle(ms),
     cacheBytesMax: config.kafka?.cache_max,
@@ -311,7 +311,7 @@ async function startWithCatalog(config: Config, options: ServiceOptions, renewal
   const stop = async (graceMs: number): Promise<void> => {
     renewals.stop();
     stopWatchingMemory();
-    await stopService(app.server, listener, runtime, graceMs, kafka?.listener);
+    await stopService(app.server, listener, runtime, graceMs, kafka?.proxy);
     await audit?.close();
     groupMonitor?.stop();
     await kafka?.close();
@@ -338,7 +338,7 @@ async function startWithCatalog(config: Config, options: ServiceOptions, renewal
       renewFiles: () => renewals.check(),
       handOver: () => {
         isDraining = config.http.drain_time > 0;
-        return handOver(config.http.drain_time, graceMs, kafka?.listener);
+        return handOver(config.http.drain_time, graceMs, kafka?.proxy);
       },
       close: () => (closed ??= stop(graceMs)),
     };

@@ -2,14 +2,14 @@
 import type { Server } from 'node:http';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { HttpListener } from '../server/http/listen.js';
-import type { KafkaListener } from '../views/proxy/kafka-listener.js';
+import type { KafkaProxy } from '../views/proxy/kafka-proxy.js';
 import type { Runtime } from './runtime.js';
 
 /** How often a closing service looks for connections that have become idle, in ms. */
 const IDLE_CHECK_MS = 50;
 
 /** Resolves when `http.drain_time` is over and the Kafka connections have moved. HTTP is served until then. */
-export async function handOver(drainMs: number, graceMs: number, kafka: KafkaListener | undefined): Promise<void> {
+export async function handOver(drainMs: number, graceMs: number, kafka: KafkaProxy | undefined): Promise<void> {
   if (drainMs === 0) return kafka?.handover.leave();
   // Close the remaining Kafka connections without waiting for HTTP: a client that needs one replica would stall.
   await Promise.all([pause(drainMs), kafka?.handover.leave().then(() => kafka.close(graceMs))]);
@@ -20,7 +20,7 @@ export async function stopService(
   listener: HttpListener,
   { runner, pool }: Runtime,
   graceMs: number,
-  kafka: KafkaListener | undefined,
+  kafka: KafkaProxy | undefined,
 ): Promise<void> {
   // Stop accepting connections, and tell the running scans to end.
   const drained = runner.drain();

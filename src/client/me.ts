@@ -40,8 +40,8 @@ export class Me {
   maySearch(log: WantedLog, group?: string): boolean {
     const { caller, info } = this;
     const permitted: PermissionCheck = (actions, resource) => permit(caller, 0, actions, resource);
-    const listenersBroker = info.kafka?.needs_broker_grant ? info.kafka.stream : undefined;
-    const asking = { caller, callerNow: () => caller, permit: permitted, listenersBroker };
+    const proxyBroker = info.kafka?.needs_broker_grant ? info.kafka.stream : undefined;
+    const asking = { caller, callerNow: () => caller, permit: permitted, proxyBroker };
     return (group === undefined || info.has_catalog) && isAllowed(() => topicAccess(asking, log, group));
   }
 

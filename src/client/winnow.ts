@@ -159,7 +159,7 @@ export class Winnow {
     });
   }
 
-  /** Returns the last minute's load on the Kafka listener of the replica that answers, largest first. */
+  /** Returns the last minute's load on the Kafka proxy of the replica that answers, largest first. */
   kafkaLoad(options: { only?: LoadList; sort?: LoadSort; limit?: number } = {}): Promise<KafkaLoad> {
     return this.connection.sendWithRetries({ path: `/v1/kafka/load${queryText(options)}` });
   }

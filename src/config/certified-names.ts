@@ -1,8 +1,8 @@
-/** Compares the listener's certificate with the names that clients are sent to under `kafka.server_names`. */
+/** Compares the proxy's certificate with the names that clients are sent to under `kafka.server_names`. */
 import { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import { refuse } from '../core/error-codes.js';
-import type { ListenerSettings } from './listener-settings.js';
+import type { KafkaProxySettings } from './kafka-proxy-settings.js';
 import { isCertificate, pemBlocks } from './pem.js';
 import type { ServerNames } from './server-names.js';
 import { type ReadFile, readLoginFile } from './tls-files.js';
@@ -26,7 +26,7 @@ export class CertifiedNames {
    * certificate covers the name of no possible broker. `readTlsFiles` must have accepted the certificate's file.
    */
   static of(
-    { serverNames, tls, advertised_host }: ListenerSettings,
+    { serverNames, tls, advertised_host }: KafkaProxySettings,
     read: ReadFile = readLoginFile,
   ): CertifiedNames | undefined {
     if (serverNames === undefined || tls === undefined) return undefined;

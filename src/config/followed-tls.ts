@@ -64,7 +64,7 @@ function followTokenEndpoint(setting: string, source: TokenLogin['source'], rene
 
 /** Like {@link followBrokers}, for all schema registries. */
 export function followRegistries({ registries, schemas }: Config, renewals: Renewals): void {
-  // The listener's cluster can have one registry under two names.
+  // The proxy's cluster can have one registry under two names.
   const all = new Map<RegistrySettings, string>(
     Object.entries(registries)
       .toReversed()

@@ -1,4 +1,4 @@
-/** Does the server's side of TLS handshakes, on connections that the HTTP port or the Kafka listener has accepted. */
+/** Does the server's side of TLS handshakes, on connections that the HTTP port or the Kafka proxy has accepted. */
 import type { Socket } from 'node:net';
 import {
   createServer,

@@ -12,7 +12,7 @@ import { refuse } from '../core/error-codes.js';
 import { HASH_SECRET_BYTES_MIN } from '../core/limits/rewrite-limits.js';
 import { isLoopback } from '../core/loopback.js';
 import { FIXED, GivenSettings, NAMED, type Variables } from './given.js';
-import { type ListenerSettings, readListener } from './listener-settings.js';
+import { type KafkaProxySettings, readKafkaProxy } from './kafka-proxy-settings.js';
 import { withMemoryShares } from './memory-shares.js';
 import { type OidcSettings, readOidc } from './oidc-settings.js';
 import { readRegistries } from './registries.js';
@@ -30,7 +30,7 @@ export interface Config extends Omit<Settings, 'kafka'> {
     readonly oidc: OidcSettings | undefined;
   };
   readonly schemas: Settings['schemas'] & { readonly registry: RegistrySettings | undefined };
-  readonly kafka?: ListenerSettings;
+  readonly kafka?: KafkaProxySettings;
 }
 
 export interface TokenSettings {
@@ -73,7 +73,7 @@ export function configFrom(given: GivenSettings, clusters?: Pick<Settings, 'brok
   Object.assign(settings.registries, clusters?.registries);
   const { kafka: _kafka, ...others } = settings;
   const http = { ...settings.http, tls: readServerTls('http', settings.http, faults) };
-  const kafka = readListener(settings, faults);
+  const kafka = readKafkaProxy(settings, faults);
   const auth = { ...settings.auth, jwt: readJwt(settings.auth, given), oidc: readOidc(settings.auth, faults) };
   const schemas = { ...settings.schemas, registry: readSchemaRegistry(settings.schemas, given) };
   const registries = readRegistries(settings, faults);
@@ -84,7 +84,7 @@ export function configFrom(given: GivenSettings, clusters?: Pick<Settings, 'brok
   return frozen({ ...others, http, auth, schemas, registries, ...(kafka && { kafka }) });
 }
 
-/** The brokers that requests may name. The listener's broker is named `kafka.stream`, unless that name is taken. */
+/** The brokers that requests may name. The proxy's broker is named `kafka.stream`, unless that name is taken. */
 export function readableBrokers({ kafka, brokers }: Config): Config['brokers'] {
   return { ...(kafka && { [kafka.stream]: kafka.broker }), ...brokers };
 }

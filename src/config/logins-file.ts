@@ -22,7 +22,7 @@ import { Refusal, refuse } from '../core/error-codes.js';
 import { savedText } from '../core/saved-text.js';
 import type { BrokerSettings, PasswordLogin } from './broker-url.js';
 import { followedTls } from './followed-tls.js';
-import type { ListenerSettings } from './listener-settings.js';
+import type { KafkaProxySettings } from './kafka-proxy-settings.js';
 import type { Renewals } from './renewals.js';
 import { absolutePath } from './setting.js';
 import { respelled, subjectOf } from './subject.js';
@@ -49,7 +49,7 @@ const MEMBERS = ['sasl', 'user', 'password', 'password_file', 'cert', 'key'] as 
 const MECHANISMS = ['plain', 'scram-sha-256', 'scram-sha-512'] as const;
 const NO_SUBJECT = 'each entry must begin with a whole subject, such as ["CN=billing,O=Example"].';
 
-type Settings = Pick<ListenerSettings, 'logins_file' | 'broker'>;
+type Settings = Pick<KafkaProxySettings, 'logins_file' | 'broker'>;
 type Entry = Partial<Record<(typeof MEMBERS)[number], string>>;
 
 /** The TOML header of a subject's entry, such as `["CN=billing,O=Example"]`. */

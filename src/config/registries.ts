@@ -1,14 +1,14 @@
 /**
  * Says which brokers and stores have a schema registry of their own (docs/guides/schema-registry.md "Which registry").
  */
-import type { ListenerSettings } from './listener-settings.js';
+import type { KafkaProxySettings } from './kafka-proxy-settings.js';
 import type { Settings } from './settings.js';
 
 interface Clusters extends Pick<Settings, 'brokers' | 'registries' | 'schemas'> {
-  readonly kafka?: ListenerSettings;
+  readonly kafka?: KafkaProxySettings;
 }
 
-/** The listener's cluster can have two names, `kafka.stream` and one in `[brokers]`. Both get its registry. */
+/** The proxy's cluster can have two names, `kafka.stream` and one in `[brokers]`. Both get its registry. */
 export function readRegistries(settings: Settings, faults: string[]): Settings['registries'] {
   const { brokers, stores, kafka } = settings;
   const registries = { ...settings.registries };
@@ -30,8 +30,8 @@ export function readRegistries(settings: Settings, faults: string[]): Settings['
   return registries;
 }
 
-/** Returns the name of the listener's cluster in `[brokers]`, or else that of its stream. */
-export function listenersCluster({ brokers, kafka }: Clusters): string | undefined {
+/** Returns the name of the proxy's cluster in `[brokers]`, or else that of its stream. */
+export function proxyCluster({ brokers, kafka }: Clusters): string | undefined {
   return Object.keys(brokers).find((name) => brokers[name] === kafka?.broker) ?? kafka?.stream;
 }
 
@@ -40,7 +40,7 @@ export function listenersCluster({ brokers, kafka }: Clusters): string | undefin
  * they often hold the files of one of the clusters.
  */
 export function sharedRegistryWarning(config: Clusters): string | undefined {
-  const clusters = new Set([...Object.keys(config.brokers), listenersCluster(config) ?? []].flat());
+  const clusters = new Set([...Object.keys(config.brokers), proxyCluster(config) ?? []].flat());
   const sharing = [...clusters].filter((name) => !Object.hasOwn(config.registries, name));
   if (config.schemas.registry_url === '' || sharing.length < 2) return undefined;
   return (

@@ -22,7 +22,7 @@ export function readRemoteUrl(url: string): RemoteSettings | SettingFault {
 
 /**
  * True for Iggy, which groups topics into streams. For Kafka, all topics count as one stream that has the broker's
- * name, which is the form that the Kafka listener needs.
+ * name, which is the form that the Kafka proxy needs.
  */
 export function hasStreams(settings: RemoteSettings): settings is IggySettings {
   return 'address' in settings;

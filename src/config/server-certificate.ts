@@ -1,5 +1,5 @@
 /**
- * Reads the TLS files of the HTTP port or the Kafka listener, and warns of a certificate that clients will refuse.
+ * Reads the TLS files of the HTTP port or the Kafka proxy, and warns of a certificate that clients will refuse.
  * These are only warnings, because a client may be set up to accept such a certificate.
  */
 import { X509Certificate } from 'node:crypto';

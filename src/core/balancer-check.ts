@@ -10,7 +10,7 @@ export interface BalancerCheck {
   readonly isChosen: boolean;
 }
 
-/** What `/readyz` needs of the Kafka listener. */
+/** What `/readyz` needs of the Kafka proxy. */
 export interface Balanced {
   readonly isLeaving: boolean;
   noteCheck(address: string, check: BalancerCheck): void;

@@ -1,6 +1,6 @@
 /** The name of a broker in messages to the user. */
 
-/** The names that Winnow gives a broker itself: the one behind the listener, and that of an address on a command line. */
+/** The names that Winnow gives a broker itself: the one behind the proxy, and that of an address on a command line. */
 const TITLES: ReadonlyMap<string, string> = new Map([
   ['kafka', 'Kafka'],
   ['iggy', 'Iggy'],

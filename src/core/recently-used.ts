@@ -2,7 +2,7 @@
  * An LRU cache, bounded both by the number of entries and by their total weight.
  *
  * The order is kept in a ring of entries. A map's own order would do, but V8 rebuilds a small map after every few
- * deletions, and that showed in each fetch through the listener.
+ * deletions, and that showed in each fetch through the proxy.
  */
 
 class Link {

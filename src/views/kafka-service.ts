@@ -1,14 +1,14 @@
 /**
- * The Kafka side of a service: the listener, Winnow's own connection to the broker behind it, and the checks of views.
+ * The Kafka side of a service: the proxy, Winnow's own connection to the broker behind it, and the checks of views.
  *
  * The HTTP routes need it before the runtime exists (`service.ts` explains why). So the constructor starts nothing, and
- * `open` comes once the workers run. The listener's code is loaded only by a service that uses it.
+ * `open` comes once the workers run. The proxy's code is loaded only by a service that uses it.
  */
 import type { Audit } from '../server/audit/audit.js';
 import type { Catalog } from '../server/catalog/catalog.js';
 import type { StoredView } from '../server/catalog/views/view.js';
 import type { KafkaTopics } from '../server/catalog/views/views.js';
-import type { ListenerSettings } from '../config/listener-settings.js';
+import type { KafkaProxySettings } from '../config/kafka-proxy-settings.js';
 import type { Renewals } from '../config/renewals.js';
 import { PROCESS_CLOCK, WALL_CLOCK } from '../core/clock.js';
 import { ADMIN_ANSWER_MS_MAX } from '../core/limits/broker-limits.js';
@@ -21,7 +21,7 @@ import { KafkaOffsetLookup } from '../connectors/kafka/client/offset-lookup.js';
 import { PartitionLog } from '../connectors/kafka/client/partition-log.js';
 import type { FilteringOptions } from './proxy/fetch-options.js';
 import type { FetchFilter } from './proxy/passes/fetch-filter.js';
-import type { KafkaListener } from './proxy/kafka-listener.js';
+import type { KafkaProxy } from './proxy/kafka-proxy.js';
 import type { Metrics } from '../server/metrics/metrics.js';
 import { CatalogGrace } from '../server/run/groups/catalog-grace.js';
 import type { Policies } from '../server/run/groups/policies.js';
@@ -60,22 +60,22 @@ declare module '../server/http/app-options.js' {
     readonly drift: DriftWatch;
     /** True if this is a trial run, so that a service with another catalog is likely to take these views over. */
     readonly isTrial: boolean;
-    /** Returns a filter that evaluates any revision as the listener would on the source topic `base`. */
+    /** Returns a filter that evaluates any revision as the proxy would on the source topic `base`. */
     filterOf(entry: ResolvedEntry, base: string, shard: string): Promise<FateFinder>;
   }
 }
 
-/** What the listener needs of the service once its workers run. */
+/** What the proxy needs of the service once its workers run. */
 interface Runtime {
   readonly runner: Runner;
   readonly fetchFilter: FetchFilter;
-  /** The schemas from the registry of the listener's cluster, and that registry's name. */
+  /** The schemas from the registry of the proxy's cluster, and that registry's name. */
   readonly fetched: FetchedSchemas | undefined;
-  readonly listenersRegistry: string | undefined;
+  readonly proxyRegistry: string | undefined;
 }
 
 export interface KafkaServiceParts {
-  readonly settings: ListenerSettings;
+  readonly settings: KafkaProxySettings;
   /** `views.hash_secret`. */
   readonly hashSecret: string;
   /** `catalog.grace`. 0 turns it off. */
@@ -94,7 +94,7 @@ export interface KafkaServiceParts {
 }
 
 export class KafkaService implements KafkaSide {
-  readonly settings: ListenerSettings;
+  readonly settings: KafkaProxySettings;
   readonly isTrial: boolean;
   readonly cluster: Cluster;
   readonly admin: TopicAdmin;
@@ -107,7 +107,7 @@ export class KafkaService implements KafkaSide {
   readonly matchLag: MatchLag;
   readonly drift: DriftWatch;
   /** Present once `open` has succeeded. */
-  listener: KafkaListener | undefined;
+  proxy: KafkaProxy | undefined;
   readonly #parts: KafkaServiceParts;
   readonly #stopping = new AbortController();
   #checking: Promise<unknown> | undefined;
@@ -147,15 +147,15 @@ export class KafkaService implements KafkaSide {
     parts.policies.guardViews((...read) => this.drift.stored.guard.check(...read));
   }
 
-  /** Starts the checks and opens the listener. Call `close` even if it rejects. */
+  /** Starts the checks and opens the proxy. Call `close` even if it rejects. */
   async open(): Promise<void> {
     const stopped = this.#stopping.signal;
     this.grace?.start();
     this.#checking = Promise.all([this.reconciler.run(stopped), this.watch.run(stopped), this.drift.run()]);
-    this.listener = await openListener(this.#parts, this, stopped);
+    this.proxy = await openProxy(this.#parts, this, stopped);
   }
 
-  /** Stops the checks, and closes the broker connections. `stopService` closes the listener earlier, with HTTP. */
+  /** Stops the checks, and closes the broker connections. `stopService` closes the proxy earlier, with HTTP. */
   async close(): Promise<void> {
     this.grace?.stop();
     this.#stopping.abort();
@@ -193,9 +193,9 @@ export class KafkaService implements KafkaSide {
     return new ViewFilter(entry, base, { clock: PROCESS_CLOCK, fetched, costly: fetchFilter.costly, runPass });
   }
 
-  #opened(): KafkaListener {
-    if (this.listener === undefined) throw new Error("The Kafka listener isn't open yet.");
-    return this.listener;
+  #opened(): KafkaProxy {
+    if (this.proxy === undefined) throw new Error("The Kafka listener isn't open yet.");
+    return this.proxy;
   }
 }
 
@@ -256,9 +256,9 @@ function driftWatchOf(
         signal,
       ),
     run: (task) => {
-      const { runner, listenersRegistry } = running();
+      const { runner, proxyRegistry } = running();
       const requester = { shard: STATUS_SHARD, arrivedAtMs: PROCESS_CLOCK.nowMs() };
-      return runner.task(task, runner.registries.of(listenersRegistry), requester, stopped);
+      return runner.task(task, runner.registries.of(proxyRegistry), requester, stopped);
     },
     onWork: (bytes, workerMs) => metrics.recordDriftWatch(bytes, workerMs),
     warn: (fields, message) => log.warn(fields, message),
@@ -266,12 +266,12 @@ function driftWatchOf(
   });
 }
 
-async function openListener(
+async function openProxy(
   { settings, policies, groupMonitor, running, metrics, audit, renewals, log }: KafkaServiceParts,
   { cluster, admin, grace, proxyState }: KafkaService,
   stopped: AbortSignal,
-): Promise<KafkaListener> {
-  const { KafkaListener } = await import('./proxy/kafka-listener.js');
+): Promise<KafkaProxy> {
+  const { KafkaProxy } = await import('./proxy/kafka-proxy.js');
   const { createFetchHandler } = await import('./proxy/fetch/handler.js');
   const { LostViews } = await import('./proxy/views/lost-views.js');
   if (settings.isOpen) {
@@ -302,7 +302,7 @@ async function openListener(
     rangesOf,
     log,
   };
-  const listener = await KafkaListener.open({
+  const proxy = await KafkaProxy.open({
     ...shared,
     audit,
     renewals,
@@ -314,8 +314,7 @@ async function openListener(
     costOf: (entry) => fetchFilter.find(entry),
     handleFetch: createFetchHandler(fetching),
   });
-  for (const pool of ['requests', 'replies', 'filtered'] as const)
-    metrics.fetches.watchPool(pool, listener.pools[pool]);
-  metrics.fetches.watchConnections(listener.usage.users);
-  return listener;
+  for (const pool of ['requests', 'replies', 'filtered'] as const) metrics.fetches.watchPool(pool, proxy.pools[pool]);
+  metrics.fetches.watchConnections(proxy.usage.users);
+  return proxy;
 }

@@ -259,7 +259,7 @@ it('shows old and new text with --dry-run, to a key that may only read', async (
   expect([await catalog.position(), broker.topics.has('v')]).toEqual([1, false]);
 });
 
-it("refuses a group whose topic the listener's broker lacks, with one check for the groups of a topic", async () => {
+it("refuses a group whose topic the proxy's broker lacks, with one check for the groups of a topic", async () => {
   const right = '[groups.kafka.orders.a]\n[groups.kafka.orders.b]\n';
   const [wrong, warning] = [right.replace('orders', 'ordres'), 'Kafka has no topic ordres'];
   const spy = vi.spyOn(SavedFilters.prototype, 'check');
@@ -389,7 +389,7 @@ it("keeps a view's pause, and tells of pauses", async () => {
   expect((await winnow.view('v').status()).state).toBe('paused');
 });
 
-it('exports nothing rather than a part, to a narrow key or from a service without the listener', async () => {
+it('exports nothing rather than a part, to a narrow key or from a service without the proxy', async () => {
   await applied(WHOLE);
   for (const token of ['team', 'denied'])
     expect(await run('export', '--token', token)).toMatchObject({

@@ -112,8 +112,8 @@ it.each([
   onTestFinished(() => void (other.close(), vi.unstubAllEnvs()));
   const { port } = other.address() as AddressInfo;
   vi.stubEnv('WINNOW_HTTP_PORT', '0').stubEnv(variable, `${host}${port}`);
-  const listener = host === '' ? [] : ['--kafka', `localhost:${port}`, '--catalog', 'catalog.db'];
-  const { code, error } = await run('serve', ...listener);
+  const proxy = host === '' ? [] : ['--kafka', `localhost:${port}`, '--catalog', 'catalog.db'];
+  const { code, error } = await run('serve', ...proxy);
   expect([code, error]).toEqual([2, expect.stringMatching(`Port ${port} of 127.0.0.1 is in use.*${variable}`)]);
 });
 

@@ -69,7 +69,7 @@ it('names a missing file in one line', async () => {
   expect(await winnow(['ui', 'missing.json', '--no-open'], '', newFolder())).toEqual({ code: 2, out: '', error });
 });
 
-it('opens no listener for an Iggy server, and gives it to the Kafka cluster beside it', async () => {
+it('opens no proxy for an Iggy server, and gives it to the Kafka cluster beside it', async () => {
   const iggy = 'iggy://me:hush@127.0.0.1:1';
   const both = await uiConfigOf([iggy, 'kafka://127.0.0.1:2'], { open: false }, 'secret');
   expect([both.config.kafka?.broker.addresses[0]?.port, both.brokers.map(({ broker }) => broker)]).toEqual([

@@ -162,7 +162,7 @@ it('show gives the command that skips the record at which a view is stuck', asyn
   expect(await follow(await view('show'), 'skip')).toBe('partition 0 goes on at offset 2\n');
 });
 
-it("a reset of a view's reader gives Kafka's command with the listener's address", async () => {
+it("a reset of a view's reader gives Kafka's command with the proxy's address", async () => {
   await create();
   const { error } = await run('group', 'reset', 'kafka', name, 'app', '--partition', '0', '--to', 'latest');
   expect(error).toContain(`--bootstrap-server ${service.kafkaAddress} --group app --topic ${name}:0`);

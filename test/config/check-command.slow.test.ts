@@ -63,7 +63,7 @@ it('prints settings that load again, with their origins and without secrets, and
   expect(existsSync(join(folder, 'c.db'))).toBe(false);
 });
 
-const LISTENER = 'kafka.listen = "127.0.0.1:0"\nkafka.broker = "127.0.0.1:1"';
+const PROXY = 'kafka.listen = "127.0.0.1:0"\nkafka.broker = "127.0.0.1:1"';
 
 it.each([
   ['http.prot = 1', 'http.prot: unknown key'],
@@ -71,8 +71,8 @@ it.each([
   [Buffer.from('[catalog]\r\nfile = "Köln.db"', 'latin1'), 'is not UTF-8: line 2'],
   ['catalog.file = "missing/c.db"', 'The folder of catalog.file'],
   ['catalog.url = "postgres://127.0.0.1:1/w?sslmode=x"', 'needs an sslmode'],
-  [LISTENER, 'Set catalog.file or catalog.url'],
-  [`${LISTENER}\ncatalog.file = "c.db"\nkafka.tls_cert = "w.toml"\nkafka.tls_key = "w.toml"`, 'kafka.tls_cert'],
+  [PROXY, 'Set catalog.file or catalog.url'],
+  [`${PROXY}\ncatalog.file = "c.db"\nkafka.tls_cert = "w.toml"\nkafka.tls_key = "w.toml"`, 'kafka.tls_cert'],
   ['auth = { jwt_algorithm = "RS256", jwt_key = "k", jwt_issuer = "i", jwt_audience = "a" }', 'auth.jwt_key'],
   ['schemas.folder = "."', 'w.toml'],
   ['brokers.a = "kafkas://127.0.0.1:1?ca=missing.pem"', 'missing.pem'],

@@ -281,7 +281,7 @@ describe('an entry of [brokers] with file:', () => {
     expect(registries).toEqual({ a: { url: 'https://theirs' }, b: { url: 'https://ours' } });
   });
 
-  it("shares its registry with the listener's stream", () => {
+  it("shares its registry with the proxy's stream", () => {
     saved(`${SCRAM}schema.registry.url=https://theirs`);
     const toml = 'a = "file:client.properties"\n[kafka]\nlisten = "127.0.0.1:9192"\nbroker = "a"\n';
     expect(load(toml).registries['kafka']).toEqual({ url: 'https://theirs' });

@@ -43,16 +43,16 @@ it('masks the password and the token wherever a URL is quoted', () => {
 });
 
 it.each([{ WINNOW_KAFKA_BROKER: 'iggy://me:hush@h' }, { WINNOW_KAFKA_BROKER: 'main' }])(
-  'is no broker for the Kafka listener: %o',
+  'is no broker for the Kafka proxy: %o',
   (more) => {
     const env = { WINNOW_BROKERS_MAIN: 'iggy://me:hush@h', WINNOW_KAFKA_LISTEN: '127.0.0.1:1', ...more };
     expect(() => configFrom(givenIn('', env, undefined))).toThrow('kafka.broker: this is an Iggy server');
   },
 );
 
-it("can't have the name of the listener's stream", () => {
-  const listener = { WINNOW_KAFKA_LISTEN: '127.0.0.1:1', WINNOW_KAFKA_BROKER: 'h:9092' };
-  const env = { ...listener, WINNOW_BROKERS_KAFKA: 'iggy://me:hush@h' };
+it("can't have the name of the proxy's stream", () => {
+  const proxy = { WINNOW_KAFKA_LISTEN: '127.0.0.1:1', WINNOW_KAFKA_BROKER: 'h:9092' };
+  const env = { ...proxy, WINNOW_BROKERS_KAFKA: 'iggy://me:hush@h' };
   expect(() => configFrom(givenIn('', env, undefined))).toThrow(/kafka\.stream: .* name of an Iggy server/);
 });
 

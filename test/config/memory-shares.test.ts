@@ -4,10 +4,10 @@ import { loadConfig } from '../../src/config/load.js';
 import { defaultMemoryBytes } from '../../src/config/memory-shares.js';
 
 const MIB = 2 ** 20;
-const LISTENER = '[kafka]\nlisten = "127.0.0.1:9192"\nbroker = "127.0.0.1:9092"';
+const PROXY = '[kafka]\nlisten = "127.0.0.1:9192"\nbroker = "127.0.0.1:9092"';
 
 function sharesInMib(env: Record<string, string>): number[] {
-  const { admission, kafka, columns } = loadConfig(LISTENER, env);
+  const { admission, kafka, columns } = loadConfig(PROXY, env);
   return [admission.inline_bytes_max, kafka!.buffer_max, kafka!.cache_max, columns.memory_max].map((one) => one / MIB);
 }
 

@@ -18,7 +18,7 @@ function mayScan(grant: Grant, path: string, place: object, group?: string): boo
   const [stream = '', topic = ''] = path.split('/');
   const request = { source: { stream, topic }, partition_id: 1, filters: [{ group }], ...place };
   return isAllowed(() =>
-    scanAccess({ caller, permit: (...asked) => permit(caller, 0, ...asked), listenersBroker: 'kafka' }, request),
+    scanAccess({ caller, permit: (...asked) => permit(caller, 0, ...asked), proxyBroker: 'kafka' }, request),
   );
 }
 

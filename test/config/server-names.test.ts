@@ -1,11 +1,11 @@
 /** The setting `kafka.server_names`, and which texts name a broker. */
 import { expect, it } from 'vitest';
-import type { ListenerSettings } from '../../src/config/listener-settings.js';
+import type { KafkaProxySettings } from '../../src/config/kafka-proxy-settings.js';
 import { loadConfig } from '../../src/config/load.js';
 
 const NAMES = 'broker-{node}.winnow.example';
 
-function settingsWith(keys: object): ListenerSettings {
+function settingsWith(keys: object): KafkaProxySettings {
   const all = {
     listen: '127.0.0.1:9192',
     broker: 'one:1',

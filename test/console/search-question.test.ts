@@ -83,7 +83,7 @@ function grepFor(params: Record<string, string>, address: string, setting: Parti
   const question = buildSearchQuery(scopeOf({ broker: 'main', stream: 'my shop', ...params })!, params, NOW_MS);
   const source = { kind: 'broker', name: 'main', address } as const;
   const service = { address: 'https://w', path: ['main'] };
-  return grepOf(question, { source, service, hasView: false, listener: undefined, isLive: false, ...setting });
+  return grepOf(question, { source, service, hasView: false, proxy: undefined, isLive: false, ...setting });
 }
 
 test.each([
@@ -107,11 +107,11 @@ test.each([
   [{}, 'kafkas://w:2'],
   [{ sasl: 'PLAIN' }, undefined],
   [{ needs_certificate: true }, undefined],
-])('a command names only a listener that anybody can use: %j', async (needs, listener) => {
+])('a command names only a proxy that anybody can use: %j', async (needs, proxy) => {
   const kafka = { stream: 'kafka', address: 'w:2', tls: true, ...needs };
   const session = { winnow: { sources: async () => [] }, me: { info: { kafka } } };
   expect(await loadGrepSetting(session as never, { source: { topic: 'eu' } } as never, false)).toMatchObject({
-    listener,
+    proxy,
   });
 });
 
@@ -124,8 +124,8 @@ test.each([
   });
 });
 
-test('a command reads a view at the listener, and there is none where it would give other records', () => {
-  expect(grepFor({ topic: 'eu' }, 'kafka://b:1', { hasView: true, listener: 'kafka://w:2', isLive: true })).toEqual({
+test('a command reads a view at the proxy, and there is none where it would give other records', () => {
+  expect(grepFor({ topic: 'eu' }, 'kafka://b:1', { hasView: true, proxy: 'kafka://w:2', isLive: true })).toEqual({
     line: 'winnow grep true kafka://w:2/eu --follow',
   });
   expect(grepFor({ topic: 'a', latest: '1', to: '5' }, 'kafka://b:1')).toHaveProperty('whyNot');

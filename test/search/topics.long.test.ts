@@ -86,7 +86,7 @@ describe('over HTTP', () => {
     await expect(listed('some', 'iggy')).rejects.toMatchObject({ code: 'not_found' });
   });
 
-  it("the listener's broker is read under the grants of any broker", async () => {
+  it("the proxy's broker is read under the grants of any broker", async () => {
     const scan = (token: string) => {
       const place = { broker: 'kafka', source: { stream: 'kafka', topic: 'nothing' }, partition_id: 0 };
       const body = JSON.stringify({ v: 1, ...place, filters: [{ id: 'a', dialect: 'cel', filter_text: 'true' }] });
@@ -96,7 +96,7 @@ describe('over HTTP', () => {
     expect((await scan('all')).text).toContain('Kafka has no topic nothing.');
   });
 
-  it("a grant on a group does not open the listener's broker, whose ACLs decide who reads there", async () => {
+  it("a grant on a group does not open the proxy's broker, whose ACLs decide who reads there", async () => {
     await as('operator').stream('kafka').topic('orders').consumerGroup('billing').create();
     const place = { broker: 'kafka', source: { stream: 'kafka', topic: 'orders' } };
     const requests = {

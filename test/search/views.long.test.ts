@@ -415,7 +415,7 @@ describe('a view that hides fields', () => {
     expect((await view.search(where('payload.?card.orValue("none") == "none"'))).offsets).toEqual([1]);
   });
 
-  it("has the hashes that a command gets at the listener's address", async () => {
+  it("has the hashes that a command gets at the proxy's address", async () => {
     const view = await published('bab', { keep: ['*'], hash: ['card'] });
     const { card } = (await view.search()).records[0]!.payload as { card: string };
     expect(card).toMatch(/^[\da-f-]{36}$/);
@@ -524,7 +524,7 @@ describe('with a schema registry', () => {
   });
 });
 
-describe("a command at the listener's address", () => {
+describe("a command at the proxy's address", () => {
   const count = (topics: string, ...flags: string[]) =>
     winnow(['grep', '-c', 'true', `kafka://ann:secret@${stage.service.kafkaAddress!}/${topics}?sasl=plain`, ...flags]);
 

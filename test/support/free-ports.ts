@@ -12,7 +12,7 @@ import { createServer } from 'node:net';
 const FIRST_PORT = 10_100;
 const BLOCKS = 11;
 const BLOCK_PORTS = 2000;
-/** The listener gives its brokers the ports after its own. */
+/** The proxy gives its brokers the ports after its own. */
 const STEP = 10;
 
 const blockStart = FIRST_PORT + (Number(process.env['VITEST_POOL_ID'] ?? 0) % BLOCKS) * BLOCK_PORTS;

@@ -1,4 +1,4 @@
-/** Gives the listeners of a test file a socket thread, as a service would. The file fails if that thread dies. */
+/** Gives the proxies of a test file a socket thread, as a service would. The file fails if that thread dies. */
 import { beforeAll, expect } from 'vitest';
 import { SocketThreads } from '../../src/connectors/remote/socket-threads.js';
 

@@ -97,7 +97,7 @@ function printCosts({ producer, options }: Scene, count: number, runsBySide: rea
       String(side.tenants ?? count),
       side.name,
       ...(readsDirectly(side) ? ['–', '–'] : [rangeOf(cpuUs(serviceNs), 2), byFirst(serviceNs)]),
-      side.listener === undefined ? '–' : medianUs((one) => one.mainThreadNs),
+      side.proxy === undefined ? '–' : medianUs((one) => one.mainThreadNs),
       medianUs((one) => one.brokerNs),
       medianUs((one) => one.readersNs),
       rangeOf(cpuUs(allNs), 2),
@@ -118,8 +118,7 @@ function printFleet({ producer, options }: Scene, runsBySide: readonly (readonly
   const isDirect = (one: Run): boolean => Number.isNaN(one.peaksMiB.service);
   const directs = runsBySide.find(([one]) => isDirect(one!));
   const brokerTcp = (one: Run): number => one.fromBrokerBytes + one.toBrokerBytes;
-  const readersTcp = (one: Run): number =>
-    isDirect(one) ? brokerTcp(one) : one.fromListenerBytes + one.toListenerBytes;
+  const readersTcp = (one: Run): number => (isDirect(one) ? brokerTcp(one) : one.fromProxyBytes + one.toProxyBytes);
   // Nobody counts the payloads that reach Winnow, so they are taken to be the same share of the bytes as in the log.
   const brokerPayload = (one: Run): number =>
     payloadBytes * (isDirect(one) ? options.viewCounts[0]! : one.fromBrokerBytes / producer.bytes);
@@ -138,7 +137,7 @@ function printFleet({ producer, options }: Scene, runsBySide: readonly (readonly
   traffic('Payload to the consumers', readersPayload);
   traffic('TCP at the broker', brokerTcp);
   traffic('TCP at the consumers', readersTcp);
-  traffic('TCP on all legs', (one) => brokerTcp(one) + one.fromListenerBytes + one.toListenerBytes);
+  traffic('TCP on all legs', (one) => brokerTcp(one) + one.fromProxyBytes + one.toProxyBytes);
   row('CPU of the broker, s', 1, (one) => one.brokerNs / 1e9);
   row('CPU of Winnow, s', 1, (one) => one.winnowNs / 1e9);
   row('CPU of the consumers, s', 1, (one) => one.readersNs / 1e9);

@@ -95,7 +95,7 @@ function printSide({ options }: Scene, count: number, side: Side, runs: readonly
     String(count),
     side.name,
     ...[rangeOf(serviceUs, 1), rangeOf(byFirst, 2)].map(ofService),
-    side.listener === undefined ? '–' : medianOf(mainThreadUs, 1),
+    side.proxy === undefined ? '–' : medianOf(mainThreadUs, 1),
     rangeOf(brokerUs, 1),
     medianOf(readersUs, 1),
     rangeOf(allUs, 1),

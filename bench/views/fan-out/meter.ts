@@ -6,7 +6,7 @@ import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { coarseNanoseconds, ownNanoseconds, usageOf } from '../../../test/support/process-usage.js';
-import type { Listener } from '../stage.js';
+import type { RunningProxy } from '../stage.js';
 import type { Producer } from './producer.js';
 import type { Streams } from './streams.js';
 
@@ -17,7 +17,7 @@ export interface Metered {
   readonly broker: { readonly pid: number; readonly port: number; readonly producerSockets: ReadonlySet<string> };
   readonly producer: Producer;
   /** One for each replica, and none if the readers go to the broker. */
-  readonly listeners: readonly Listener[];
+  readonly proxies: readonly RunningProxy[];
   readonly streams: Streams | undefined;
 }
 
@@ -25,7 +25,7 @@ export interface Metered {
 export type Reading = Readonly<Record<Quantity, number>>;
 type Quantity =
   | `${'winnow' | 'streams' | 'mainThread' | 'broker' | 'readers' | 'bench'}Ns`
-  | `${'from' | 'to'}${'Broker' | 'Listener'}Bytes`
+  | `${'from' | 'to'}${'Broker' | 'Proxy'}Bytes`
   | 'brokerWritesBytes'
   | 'producedBytes'
   | 'derivedBytes'
@@ -64,7 +64,7 @@ export async function startMeter(
   metered: Metered,
   pids: readonly number[],
 ): Promise<(pids: readonly number[]) => Promise<Reading>> {
-  const ports = [metered.broker.port, ...metered.listeners.flatMap((listener) => listener.ports)];
+  const ports = [metered.broker.port, ...metered.proxies.flatMap((proxy) => proxy.ports)];
   const socketsBefore = new Map((await socketsAt(ports)).map((socket) => [socket.name, socket]));
   const before = totalsOf(metered, pids);
   return async (pidsAfter) => {
@@ -79,15 +79,15 @@ export async function startMeter(
       ...(Object.fromEntries(keys.map((key) => [key, after[key] - before[key]])) as typeof after),
       fromBrokerBytes: grown(true, 'sentBytes'),
       toBrokerBytes: grown(true, 'receivedBytes'),
-      fromListenerBytes: grown(false, 'sentBytes'),
-      toListenerBytes: grown(false, 'receivedBytes'),
+      fromProxyBytes: grown(false, 'sentBytes'),
+      toProxyBytes: grown(false, 'receivedBytes'),
     };
     return { ...reading, fromBrokerBytes: sentByBroker(reading) };
   };
 }
 
-function totalsOf({ broker, producer, listeners, streams }: Metered, pids: readonly number[]) {
-  const usages = listeners.map(({ service }) => usageOf(service.pid)!);
+function totalsOf({ broker, producer, proxies, streams }: Metered, pids: readonly number[]) {
+  const usages = proxies.map(({ service }) => usageOf(service.pid)!);
   return {
     winnowNs: usages.reduce((sum, { allThreadsMs }) => sum + allThreadsMs * 1e6, 0),
     mainThreadNs: usages.reduce((sum, { mainThreadMs }) => sum + mainThreadMs * 1e6, 0),

@@ -2,7 +2,7 @@
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { integer, oneOf, variableOf } from '../../support/option-values.js';
-import { BATCH_RECORDS, type ListenerOptions } from '../stage.js';
+import { BATCH_RECORDS, type ProxyOptions } from '../stage.js';
 import { BATCH_ROWS_MAX, COMPRESSIONS } from './producer.js';
 import { TOPIC } from '../../../test/support/kafka/guarded-broker.js';
 import { CYCLE_RECORDS, FLEET_WISHES } from './workload.js';
@@ -19,7 +19,7 @@ const [DRIFT_FACTOR, DRIFT_INTERVAL_MS] = [10, 10_000];
 export interface Side {
   readonly name: string;
   /** Undefined if the readers go to the broker. */
-  readonly listener: ListenerOptions | undefined;
+  readonly proxy: ProxyOptions | undefined;
   /** Set if they read derived topics there, which Kafka Streams writes with this `linger.ms`. */
   readonly lingerMs?: number;
   readonly isPrivate?: boolean;
@@ -34,8 +34,8 @@ export interface Side {
 }
 
 /** True if the readers get the whole topic, and filter for themselves. */
-export function readsDirectly({ listener, lingerMs }: Side): boolean {
-  return listener === undefined && lingerMs === undefined;
+export function readsDirectly({ proxy, lingerMs }: Side): boolean {
+  return proxy === undefined && lingerMs === undefined;
 }
 
 export type Options = ReturnType<typeof readOptions>;
@@ -121,28 +121,28 @@ export function readOptions() {
     throw new Error('--bases goes with none of --transactions, --direct, --private and --fleet.');
   if (isInTurns && hasTransactions) throw new Error('For live readers, give --batch or --transactions, not both.');
 
-  const own = (settings: readonly string[]): ListenerOptions => ({
+  const own = (settings: readonly string[]): ProxyOptions => ({
     settings: Object.fromEntries([...(values.set ?? []), ...settings].map(variableOf)),
   });
-  const sides: Side[] = [{ name: 'this build', listener: own([]) }];
+  const sides: Side[] = [{ name: 'this build', proxy: own([]) }];
   if (values['drift-watch']) {
     if (where !== 'live' || values.against) throw new Error('--drift-watch is an option of live, without --against.');
     const often = own([`kafka.drift_interval=${DRIFT_INTERVAL_MS / DRIFT_FACTOR}ms`]);
-    sides.unshift({ name: 'no watch', listener: own(['kafka.drift_interval=0s']) });
-    sides.push({ name: `watch × ${DRIFT_FACTOR}`, listener: often, driftFactor: DRIFT_FACTOR });
+    sides.unshift({ name: 'no watch', proxy: own(['kafka.drift_interval=0s']) });
+    sides.push({ name: `watch × ${DRIFT_FACTOR}`, proxy: often, driftFactor: DRIFT_FACTOR });
   }
-  if (values.private) sides.push({ name: 'private', listener: own([`kafka.private_bases=${TOPIC}`]), isPrivate: true });
-  if (values.hide) sides.push({ name: 'hiding', listener: own([]), hides: true });
-  if (isChangeFeed) sides.push({ name: 'as a table', listener: own([]), isTable: true });
-  for (const name of values.variant ?? []) sides.push({ name, listener: own(name.split(',')) });
+  if (values.private) sides.push({ name: 'private', proxy: own([`kafka.private_bases=${TOPIC}`]), isPrivate: true });
+  if (values.hide) sides.push({ name: 'hiding', proxy: own([]), hides: true });
+  if (isChangeFeed) sides.push({ name: 'as a table', proxy: own([]), isTable: true });
+  for (const name of values.variant ?? []) sides.push({ name, proxy: own(name.split(',')) });
   if (values.against !== undefined)
-    sides.push({ name: 'other build', listener: { dist: resolve(values.against, 'dist') } });
+    sides.push({ name: 'other build', proxy: { dist: resolve(values.against, 'dist') } });
   const builds = sides.filter(({ name }) => name.endsWith(' build'));
   if (isChangeFeed) sides.push(...builds.slice(1).map((side) => ({ ...side, name: 'its table', isTable: true })));
-  if (hasDirect) sides.push({ name: 'direct', listener: undefined });
+  if (hasDirect) sides.push({ name: 'direct', proxy: undefined });
   if (hasStreams) {
     for (const ms of (values.linger ?? LINGERS_MS[where]).split(','))
-      sides.push({ name: `Streams, linger.ms=${ms}`, listener: undefined, lingerMs: integer('--linger', ms, 0) });
+      sides.push({ name: `Streams, linger.ms=${ms}`, proxy: undefined, lingerMs: integer('--linger', ms, 0) });
   }
 
   const viewCounts = (values.views ?? '10').split(',').map((count) => integer('--views', count, 1));
@@ -187,7 +187,7 @@ export function readOptions() {
 
 function atCatalogDelays(sides: readonly Side[], delays: string | undefined): Side[] {
   return sides.flatMap((side) => {
-    if (delays === undefined || side.listener === undefined) return side;
+    if (delays === undefined || side.proxy === undefined) return side;
     return delays.split(',').map((ms) => ({
       ...side,
       name: `${side.name}, PostgreSQL at ${ms} ms`,
@@ -199,13 +199,13 @@ function atCatalogDelays(sides: readonly Side[], delays: string | undefined): Si
 /** The other build comes first, with the first count, so that all are divided by it. Either all views are private or none. */
 function tenantSides(sides: readonly Side[], counts: readonly number[], isPrivate: boolean): Side[] {
   const bases = isPrivate && { WINNOW_KAFKA_PRIVATE_BASES: TOPIC };
-  const withTenants = ({ listener, ...side }: Side, tenants: number): Side => ({
+  const withTenants = ({ proxy, ...side }: Side, tenants: number): Side => ({
     ...side,
-    listener: { ...listener, settings: { ...listener!.settings, ...bases } },
+    proxy: { ...proxy, settings: { ...proxy!.settings, ...bases } },
     isPrivate,
     tenants,
   });
-  const others = sides.filter(({ listener }) => listener!.dist !== undefined);
+  const others = sides.filter(({ proxy }) => proxy!.dist !== undefined);
   const own = sides.filter((side) => !others.includes(side) && !side.isPrivate);
   return [
     ...others.map((side) => withTenants(side, counts[0]!)),

@@ -17,7 +17,7 @@ import { profileFileMarkdown } from '../../support/cpu-profile.js';
 import { ORBIT_AVRO, ORBIT_PROTO, ORBIT_SCHEMA_IDS } from '../../../test/support/datasets/orbit-schemas.js';
 import { JavaConsumer } from '../../support/java-consumer.js';
 import { chooseTlsCurve } from '../../../test/support/tls-curve.js';
-import { type Listener, startListener } from '../stage.js';
+import { type RunningProxy, startProxy } from '../stage.js';
 import { changeFeedOf, rowsWish } from './change-feed.js';
 import { brokerUrl, grantRights, guardedBroker, USERS, TOPIC } from '../../../test/support/kafka/guarded-broker.js';
 import { type Metered, socketsAt } from './meter.js';
@@ -67,7 +67,7 @@ export interface OpenSide extends Metered {
 }
 
 export async function onScene(options: Options, work: (scene: Scene) => Promise<void>): Promise<void> {
-  const folder = mkdtempSync(join(tmpdir(), 'winnow-listener-'));
+  const folder = mkdtempSync(join(tmpdir(), 'winnow-proxy-'));
   const started = new Set<{ stop(): Promise<void> | void }>();
   try {
     const { hasLogins, hasTls, hasStreams, brokerDelayMs } = options;
@@ -125,45 +125,45 @@ export async function onScene(options: Options, work: (scene: Scene) => Promise<
       const profiles = isProfiled && mkdtempSync(join(isProfiled, 'profile-'));
       const place = options.sides.findIndex(({ name, tenants }) => name === side.name && tenants === side.tenants);
       const catalog = join(folder, `catalog-${place}.db`);
-      const listeners: Listener[] = [];
+      const proxies: RunningProxy[] = [];
       // Creating the views takes many round trips, and isn't measured.
       setDelays(0);
-      while (side.listener !== undefined && listeners.length < options.replicas) {
-        const listener = await startListener(brokerUrl(address, hasLogins, tls), catalog, {
-          ...side.listener,
+      while (side.proxy !== undefined && proxies.length < options.replicas) {
+        const proxy = await startProxy(brokerUrl(address, hasLogins, tls), catalog, {
+          ...side.proxy,
           settings: {
             ...(registry && { WINNOW_SCHEMAS_REGISTRY_URL: registry.url }),
             ...(hasLogins && { WINNOW_KAFKA_FETCH_ONCE: 'true' }),
             ...(tls && { WINNOW_KAFKA_TLS_CERT: tls.cert, WINNOW_KAFKA_TLS_KEY: tls.key }),
             ...catalogSettings[place],
-            ...side.listener.settings,
+            ...side.proxy.settings,
           },
-          nodeArguments: profiles ? ['--cpu-prof', `--cpu-prof-dir=${profiles}`] : (side.listener.nodeArguments ?? []),
+          nodeArguments: profiles ? ['--cpu-prof', `--cpu-prof-dir=${profiles}`] : (side.proxy.nodeArguments ?? []),
         });
-        started.add(listener.service);
-        if (viewsMade.get(catalog) !== wishes.length) await createViews(listener, side, wishes, options.bases);
+        started.add(proxy.service);
+        if (viewsMade.get(catalog) !== wishes.length) await createViews(proxy, side, wishes, options.bases);
         viewsMade.set(catalog, wishes.length);
-        listeners.push(listener);
+        proxies.push(proxy);
       }
       setDelays(brokerDelayMs, side.catalogDelayMs);
       const isDirect = readsDirectly(side);
       const ownStreams = side.lingerMs === undefined ? undefined : streams;
       const isRewritten = side.hides === true;
       const hasChecksums = options.readers !== 'kcat' && options.stalled === 0 && !isRewritten;
-      const startLogs = listeners.map(({ service }) => service.log());
+      const startLogs = proxies.map(({ service }) => service.log());
       let warmAtUs: number | undefined;
       return {
         broker,
         producer,
-        listeners,
+        proxies,
         streams: ownStreams,
         wishes,
         isDirect,
-        servicePids: ownStreams ? [ownStreams.pid] : listeners.map(({ service }) => service.pid),
+        servicePids: ownStreams ? [ownStreams.pid] : proxies.map(({ service }) => service.pid),
         receiptForm: { isRewritten, hasChecksums, isQuiet: options.isQuiet },
         async plan(fromOffset, receipts) {
           const plan: ReadPlan = {
-            addressOf: (reader) => listeners[replicaOf(reader, options)]?.address ?? address,
+            addressOf: (reader) => proxies[replicaOf(reader, options)]?.address ?? address,
             isDirect,
             user: hasLogins ? USERS[side.isPrivate ? 'ofViews' : 'ofBase'] : undefined,
             ca: tls?.cert,
@@ -176,13 +176,13 @@ export async function onScene(options: Options, work: (scene: Scene) => Promise<
           };
           return ownStreams?.prepare(plan, side.lingerMs!) ?? plan;
         },
-        log: () => listeners.map(({ service }, replica) => service.log().slice(startLogs[replica]!.length)).join(''),
+        log: () => proxies.map(({ service }, replica) => service.log().slice(startLogs[replica]!.length)).join(''),
         endWarmUp: () => void (warmAtUs ??= Number(process.hrtime.bigint() / 1000n)),
         async close() {
-          for (const listener of listeners) {
-            if (hasLogins) await checkNoFallback(listener, wishes[0]!.name);
-            started.delete(listener.service);
-            await listener.service.stop();
+          for (const proxy of proxies) {
+            if (hasLogins) await checkNoFallback(proxy, wishes[0]!.name);
+            started.delete(proxy.service);
+            await proxy.service.stop();
           }
           if (!profiles) return;
           for (const name of readdirSync(profiles))
@@ -231,7 +231,12 @@ async function fill(producer: Producer, dataFolder: string, records: number, bat
  * The views' empty topics stay on the broker, and the catalogs of the other sides adopt them. The check calls that a
  * mistake, as it does a private view that shows old rows, so its findings are overruled.
  */
-async function createViews({ winnow }: Listener, side: Side, wishes: readonly Wish[], bases: number): Promise<void> {
+async function createViews(
+  { winnow }: RunningProxy,
+  side: Side,
+  wishes: readonly Wish[],
+  bases: number,
+): Promise<void> {
   let options: CreateViewOptions = { private: side.isPrivate };
   for (const [view, { name, cel }] of wishes.entries()) {
     const filter = {
@@ -267,7 +272,7 @@ function wishesOf({ isFleet, isChangeFeed, percent }: Options, side: Side, count
 }
 
 /** Ordinary views that fall back deliver the same records at a higher cost, which would flatter the private ones. */
-async function checkNoFallback({ winnow }: Listener, view: string): Promise<void> {
+async function checkNoFallback({ winnow }: RunningProxy, view: string): Promise<void> {
   const { fetching } = await winnow.view(view).status();
   if (fetching?.mode === 'fallback') throw new Error(`The base of ${view} wasn't fetched once. ${fetching.detail}`);
 }

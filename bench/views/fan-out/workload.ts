@@ -55,7 +55,7 @@ const PREFIXES = {
   protobuf: Uint8Array.of(0, 0, 0, 0, ORBIT_SCHEMA_IDS.protobuf, 0),
 };
 
-/** They are short and lie in three objects, so hiding them spares the listener little. */
+/** They are short and lie in three objects, so hiding them spares the proxy little. */
 export const HIDDEN_FIELDS = ['before.mode', 'after.mode', 'source.region'];
 /** Finds those in the JSON of a record, each with a comma. */
 const HIDDEN_MEMBERS = /"(?:mode|region)":"[^"]*",|,"(?:mode|region)":"[^"]*"/g;

@@ -11,7 +11,7 @@ import { shellWord } from '../../core/shell-word.js';
 import { messageOf, readText, textIn } from '../command-output.js';
 import { userFolder } from '../user-folder.js';
 
-/** Where `--kafka` opens the listener, unless `kafka.listen` is set. */
+/** Where `--kafka` opens the proxy, unless `kafka.listen` is set. */
 export const LISTEN = '127.0.0.1:9192';
 
 export interface ConfigArguments {

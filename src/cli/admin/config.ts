@@ -55,7 +55,7 @@ async function check(options: ConfigArguments): Promise<void> {
 /** Runs the startup steps of `winnow serve` that need no network, such as loading certificates. */
 async function checkFiles(config: Config): Promise<void> {
   const { auth, brokers, catalog, http, kafka, schemas, stores } = config;
-  const { NO_CATALOG } = await import('../../config/listener-settings.js');
+  const { NO_CATALOG } = await import('../../config/kafka-proxy-settings.js');
   const { followBrokers, followCatalog, followRegistries } = await import('../../config/followed-tls.js');
   const { Renewals } = await import('../../config/renewals.js');
   const ignore = (): void => undefined;

@@ -1,6 +1,6 @@
 /**
- * `winnow kafka check` connects as a Kafka client would: to the listener (Winnow's Kafka proxy), then to each address
- * that the listener advertises. It also queries the broker directly, to tell which of the two is at fault. A failed
+ * `winnow kafka check` connects as a Kafka client would: to Winnow's Kafka proxy, then to each address
+ * that the proxy advertises. It also queries the broker directly, to tell which of the two is at fault. A failed
  * step is reported as a finding, and the remaining steps still run.
  */
 import { Cluster } from '../../connectors/kafka/client/cluster.js';
@@ -17,7 +17,7 @@ import { APIS_BY_KEY } from '../../connectors/kafka/protocol/apis.js';
 import { addressText, type BrokerAddress, readAddress, readBrokerUrl } from '../../config/broker-url.js';
 import { anchorBrokerUrl, type BrokerSettings, NOT_KAFKA } from '../../config/broker-url.js';
 import { hasStreams } from '../../config/remote-url.js';
-import type { ListenerSettings } from '../../config/listener-settings.js';
+import type { KafkaProxySettings } from '../../config/kafka-proxy-settings.js';
 import { refuse } from '../../core/error-codes.js';
 import { isLoopback } from '../../core/loopback.js';
 import { BrokerFault } from '../../connectors/remote/retries.js';
@@ -34,9 +34,9 @@ import type { ServiceAccess } from './service-command.js';
 /** Topics per Metadata request. If each has 1,000 partitions, the response is 4 MB. */
 const TOPICS_PER_REQUEST = 100;
 
-/** Settings that come from the service lack `broker`, which may hold a password. Only the listener is checked then. */
+/** Settings that come from the service lack `broker`, which may hold a password. Only the proxy is checked then. */
 type Settings = Pick<
-  ListenerSettings,
+  KafkaProxySettings,
   'listen' | 'advertised_host' | 'advertisedPort' | 'server_names' | 'stream' | 'clients' | 'require_filter'
 > & {
   readonly tls?: object;
@@ -61,8 +61,8 @@ export async function settingsOfService(access: ServiceAccess): Promise<Settings
   };
 }
 
-/** `url` is the listener's address from the command line, if any. */
-export async function checkListener(
+/** `url` is the proxy's address from the command line, if any. */
+export async function checkProxy(
   settings: Settings,
   url: string | undefined,
   access: ServiceAccess,
@@ -70,13 +70,13 @@ export async function checkListener(
 ): Promise<CheckReport> {
   const entrance = givenEntrance(settings, url, options) ?? configuredEntrance(settings);
   const findings = new KafkaFindings();
-  const listener = new Cluster('listener', entrance);
+  const proxy = new Cluster('listener', entrance);
   const broker = settings.broker && new Cluster('kafka.broker', settings.broker);
   try {
     const direct = broker && (await orFault(broker.send(undefined, CLUSTER_METADATA)));
-    const seen = await outlineOfListener(listener, entrance.addresses[0]!, settings, findings);
+    const seen = await outlineOfProxy(proxy, entrance.addresses[0]!, settings, findings);
     if (direct instanceof BrokerFault) {
-      // Report this only if the listener failed too. A healthy broker may be unreachable from this machine, or require
+      // Report this only if the proxy failed too. A healthy broker may be unreachable from this machine, or require
       // credentials that only the clients have.
       if (seen === undefined)
         findings.problem('broker_unreachable', `The broker ${direct.message}. Check kafka.broker.`);
@@ -94,14 +94,14 @@ export async function checkListener(
     }
     const nodes = [...(seen?.nodes ?? [])].sort(([a], [b]) => a - b);
     const groups: (readonly KafkaGroup[])[] = [];
-    for (const [nodeId, address] of nodes) groups.push(await visitNode(listener, nodeId, address, settings, findings));
-    // Without the service's configuration file, infer how the cluster authorizes from the listener's credentials.
+    for (const [nodeId, address] of nodes) groups.push(await visitNode(proxy, nodeId, address, settings, findings));
+    // Without the service's configuration file, infer how the cluster authorizes from the proxy's credentials.
     const known = settings.broker ?? entrance;
     const readers = await checkReaders(settings, groups.flat(), access, findings, known);
     if (seen !== undefined) {
       const topics = [...new Set(readers.flatMap(({ topic, view }) => (view === undefined ? (topic ?? []) : [])))];
       for (let at = 0; at < topics.length; at += TOPICS_PER_REQUEST)
-        await checkTopics(listener, topics.slice(at, at + TOPICS_PER_REQUEST), findings);
+        await checkTopics(proxy, topics.slice(at, at + TOPICS_PER_REQUEST), findings);
     }
     const answering = direct instanceof BrokerFault ? undefined : broker;
     await checkRights(settings, known, answering, access, findings);
@@ -124,7 +124,7 @@ export async function checkListener(
       ...findings.members(),
     };
   } finally {
-    await Promise.all([listener.close(), broker?.close()]);
+    await Promise.all([proxy.close(), broker?.close()]);
   }
 }
 
@@ -146,7 +146,7 @@ async function checkFeatures(
   return found.features;
 }
 
-/** Checks the logins, and names the clients that the listener refuses and the groups that lack an ACL. `direct` is the broker, if it has answered. */
+/** Checks the logins, and names the clients that the proxy refuses and the groups that lack an ACL. `direct` is the broker, if it has answered. */
 async function checkRights(
   { broker, logins_file }: Settings,
   known: BrokerSettings,
@@ -166,7 +166,7 @@ async function checkRights(
   if (withoutAcls !== undefined) findings.note('rights', withoutAcls);
 }
 
-/** Returns the connection settings for the listener that the command line names, or undefined if it names none. */
+/** Returns the connection settings for the proxy that the command line names, or undefined if it names none. */
 function givenEntrance(
   { tls }: Settings,
   text: string | undefined,
@@ -184,7 +184,7 @@ function givenEntrance(
 }
 
 /**
- * Returns the connection settings for the configured listener. Only this listener gets the credentials of
+ * Returns the connection settings for the configured proxy. Only this proxy gets the credentials of
  * `kafka.broker`: they are never sent to an address from the command line.
  */
 function configuredEntrance({ listen, advertised_host, advertisedPort, tls, broker }: Settings): BrokerSettings {
@@ -199,14 +199,14 @@ function configuredEntrance({ listen, advertised_host, advertisedPort, tls, brok
   };
 }
 
-async function outlineOfListener(
-  listener: Cluster,
+async function outlineOfProxy(
+  proxy: Cluster,
   address: BrokerAddress,
   { server_names, advertised_host, logins_file }: Settings,
   findings: KafkaFindings,
 ): Promise<ClusterOutline | undefined> {
-  const send = senderTo(listener, address);
-  const outline = await orFault(isListener(send).then((isOurs) => (isOurs ? send(CLUSTER_METADATA) : undefined)));
+  const send = senderTo(proxy, address);
+  const outline = await orFault(isProxy(send).then((isOurs) => (isOurs ? send(CLUSTER_METADATA) : undefined)));
   if (outline instanceof BrokerFault) {
     const loginAdvice = logins_file
       ? "See the service's log. Give this command a certificate that kafka.logins_file lists, and no user. Add this URL: 'kafkas://HOST:PORT?ca=FILE&cert=FILE&key=FILE'"
@@ -225,16 +225,16 @@ async function outlineOfListener(
   return outline;
 }
 
-/** Connects to the address that the listener advertises for one broker. Returns the groups that broker coordinates. */
+/** Connects to the address that the proxy advertises for one broker. Returns the groups that broker coordinates. */
 async function visitNode(
-  listener: Cluster,
+  proxy: Cluster,
   nodeId: number,
   address: BrokerAddress,
   { server_names }: Settings,
   findings: KafkaFindings,
 ): Promise<readonly KafkaGroup[]> {
-  const send = senderTo(listener, address);
-  const isOurs = await orFault(isListener(send));
+  const send = senderTo(proxy, address);
+  const isOurs = await orFault(isProxy(send));
   if (isOurs instanceof BrokerFault) {
     findings.problem('listener_unreachable', nodeProblem(isOurs, nodeId, address, server_names !== ''));
     return [];
@@ -271,8 +271,8 @@ function nameProblem({ kind }: BrokerFault, { host, port }: BrokerAddress, role:
   return undefined;
 }
 
-async function checkTopics(listener: Cluster, topics: readonly string[], findings: KafkaFindings): Promise<void> {
-  const found = await orFault(listener.send(undefined, topicsNamed(topics)));
+async function checkTopics(proxy: Cluster, topics: readonly string[], findings: KafkaFindings): Promise<void> {
+  const found = await orFault(proxy.send(undefined, topicsNamed(topics)));
   for (const [at, topic] of topics.entries()) {
     if (found instanceof BrokerFault)
       findings.warn('topic_not_checked', `The topic ${topic} wasn't checked: the listener ${found.message}.`);
@@ -284,8 +284,8 @@ async function checkTopics(listener: Cluster, topics: readonly string[], finding
   }
 }
 
-/** Tells the listener from a real broker by ApiVersions: only a broker offers APIs such as the inter-broker ones. */
-async function isListener(send: SendRequest): Promise<boolean> {
+/** Tells the proxy from a real broker by ApiVersions: only a broker offers APIs such as the inter-broker ones. */
+async function isProxy(send: SendRequest): Promise<boolean> {
   return [...(await send(VERSIONS)).keys()].every((key) => APIS_BY_KEY.has(key));
 }
 

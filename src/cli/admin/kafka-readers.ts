@@ -15,7 +15,7 @@ import type { Winnow } from '../../client/winnow.js';
 import { addressText, type BrokerSettings } from '../../config/broker-url.js';
 import { isDefaultClientId, overridesGroup } from '../../config/client-ids.js';
 import { clientEntry } from '../../config/name-patterns.js';
-import type { ListenerSettings } from '../../config/listener-settings.js';
+import type { KafkaProxySettings } from '../../config/kafka-proxy-settings.js';
 import { hasCelVersion1 } from '../../core/options/cel-version.js';
 import { shellWord } from '../../core/shell-word.js';
 import { BASE_POINTER } from '../../views/topics/base-acls.js';
@@ -53,7 +53,7 @@ export function lostViewText(view: string): string {
 }
 
 export async function checkReaders(
-  { stream, clients, require_filter }: Pick<ListenerSettings, 'stream' | 'clients' | 'require_filter'>,
+  { stream, clients, require_filter }: Pick<KafkaProxySettings, 'stream' | 'clients' | 'require_filter'>,
   inKafka: readonly KafkaGroup[],
   access: ServiceAccess,
   findings: KafkaFindings,
@@ -61,7 +61,7 @@ export async function checkReaders(
 ): Promise<ReaderDelivery[]> {
   const { winnow } = access;
   try {
-    // A service that doesn't support views, or has no Kafka listener, counts as having no views.
+    // A service that doesn't support views, or has no Kafka proxy, counts as having no views.
     const ofViews = (await unless(viewReaders(winnow, inKafka, findings, broker), 'not_found', 'unsupported')) ?? [];
     const ofGroups = await groupReaders(stream, inKafka, ofViews, access, findings, rightsKindOf(broker));
     const readers = [...ofViews, ...ofGroups];
@@ -299,10 +299,10 @@ function revisionDelivery(
 }
 
 /**
- * Warns of groups that share a client id and a host. This is only a warning: the broker sees all of the listener's
- * clients at one address, while the listener may see different addresses and tell the clients apart.
+ * Warns of groups that share a client id and a host. This is only a warning: the broker sees all of the proxy's
+ * clients at one address, while the proxy may see different addresses and tell the clients apart.
  */
-function sharedClientIds(groups: readonly KafkaGroup[], clients: ListenerSettings['clients']): string[] {
+function sharedClientIds(groups: readonly KafkaGroup[], clients: KafkaProxySettings['clients']): string[] {
   const uses = new Map<string, { readonly clientId: string; readonly names: Set<string> }>();
   for (const { group: name, members } of groups) {
     for (const { clientId, clientHost } of members) {
@@ -322,7 +322,7 @@ function sharedClientIds(groups: readonly KafkaGroup[], clients: ListenerSetting
 function memberWarnings(
   groups: readonly KafkaGroup[],
   readers: readonly ReaderDelivery[],
-  clients: ListenerSettings['clients'],
+  clients: KafkaProxySettings['clients'],
 ): string[] {
   const filtered = new Set(readers.filter(({ receives }) => receives !== 'everything').map(({ name }) => name));
   return groups.flatMap(({ group, members }) => {

@@ -67,7 +67,7 @@ export interface BrokerRoute {
   readonly node_id: number;
   /** What the broker advertises itself, if it could be asked. */
   readonly address: string | undefined;
-  /** What the listener tells clients instead. */
+  /** What the proxy tells clients instead. */
   readonly advertised: string;
 }
 

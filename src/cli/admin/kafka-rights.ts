@@ -39,7 +39,7 @@ export async function checkLogins(
       'logins_not_checked',
       "The credentials in kafka.logins_file weren't tried, because kafka.broker doesn't answer here.",
     );
-  // Like the listener, don't present Winnow's own client certificate when logging in for a client.
+  // Like the proxy, don't present Winnow's own client certificate when logging in for a client.
   const trust = settings.broker.tls && {
     ...settings.broker.tls.rules,
     ca: readTlsFiles('kafka.broker', settings.broker.tls).ca,

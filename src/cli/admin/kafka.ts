@@ -1,5 +1,5 @@
 /**
- * `winnow kafka check` tries the Kafka listener as a client would, and says what each reader receives
+ * `winnow kafka check` tries the Kafka proxy as a client would, and says what each reader receives
  * (docs/guides/on-call.md "Run the check"). It changes nothing and fetches no record.
  *
  * Exit codes: 0 no problem, 1 it found one, 2 the configuration or the command line is wrong.
@@ -30,15 +30,15 @@ export function register(program: Command): void {
   addTopCommand(kafka);
 }
 
-function check(listener: string | undefined, options: CheckArguments): Promise<void> {
+function check(proxy: string | undefined, options: CheckArguments): Promise<void> {
   return withService('kafka check', options, async (access) => {
-    const { checkListener, settingsOfService } = await import('./kafka-check.js');
+    const { checkProxy, settingsOfService } = await import('./kafka-check.js');
     const { kafka } = await readConfig(options);
     const file = configFileOf(options);
     if (kafka === undefined && file !== undefined)
       refuse('invalid_request', `${file} doesn't turn the listener on. Set listen and broker under [kafka].`);
     const settings = kafka ?? (await settingsOfService(access));
-    const report = await checkListener(settings, listener, access, options);
+    const report = await checkProxy(settings, proxy, access, options);
     for (const line of options.json === true ? [JSON.stringify(report)] : reportLines(report)) access.output.out(line);
     return report.problems.length === 0 ? EXIT_DONE : EXIT_PROBLEM;
   });

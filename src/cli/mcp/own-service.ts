@@ -1,5 +1,5 @@
 /**
- * Starts the service of `winnow ui` for `winnow mcp`, but without a port, a Kafka listener or a catalog. Its only key
+ * Starts the service of `winnow ui` for `winnow mcp`, but without a port, a Kafka proxy or a catalog. Its only key
  * stays in this process, and covers only the inputs.
  */
 import { randomBytes } from 'node:crypto';

@@ -21,7 +21,7 @@ const LENDS =
 const TOO_OLD = 'the broker gives its topics no ids, as Kafka 3.0 and later do';
 
 export interface VisitedCluster extends ClusterOutline {
-  /** Why the Kafka listener (the proxy that serves views) must not run for this cluster. Undefined if it may. */
+  /** Why the Kafka proxy must not run for this cluster. Undefined if it may. */
   readonly obstacle: string | undefined;
 }
 
@@ -52,7 +52,7 @@ export async function visitBroker(
   }
 }
 
-/** Fetches the metadata of the cluster that the Kafka listener would proxy, and checks that it can have views. */
+/** Fetches the metadata of the cluster behind the Kafka proxy, and checks that it can have views. */
 export async function visitCluster(name: string, settings: BrokerSettings): Promise<VisitedCluster> {
   const [cluster, { signal }] = [new Cluster(name, settings), new AbortController()];
   const send: SendRequest = (request) =>

@@ -78,8 +78,8 @@ export async function uiConfigOf(
   const section = (name: string): Map<string, GivenValue> => given.sections.get(name)!;
   const set = (name: string, key: string, value: unknown): void =>
     void (value !== undefined && section(name).set(key, { value, origin: command.name }));
-  const hasListener = Boolean(given.value('kafka', 'broker'));
-  const isConfigured = hasListener || section('stores').size + section('brokers').size > 0;
+  const hasProxy = Boolean(given.value('kafka', 'broker'));
+  const isConfigured = hasProxy || section('stores').size + section('brokers').size > 0;
   const hasCatalog = [...section('catalog').values()].some(({ origin }) => origin !== '--catalog');
   const named = inputsOf(names, options);
   const clusters = namedClusters(options);
@@ -93,16 +93,16 @@ export async function uiConfigOf(
   const { brokers, files } = hasAllClusters
     ? { brokers: await usableClusters(options, command.name), files: [] }
     : sortInputs(inputs, options);
-  // Pick the broker that the Kafka listener proxies. Creating a view writes to the cluster, so with several named
+  // Pick the broker behind the Kafka proxy. Creating a view writes to the cluster, so with several named
   // clusters none is picked: their order in the configuration file must not decide that.
   const listened = hasAllClusters && clusters.names.length > 1 ? undefined : brokers.find((one) => !one.hasStreams);
   set('kafka', 'broker', listened?.givenAs === 'url' ? listened.url : listened?.broker);
   set('kafka', 'stream', listened?.broker);
   const urlOf = (name: string): string => String(given.value('brokers', name));
-  // The only configured Kafka broker gets a listener by default, unless a catalog (the database of views) is
-  // configured: another service may be using that catalog, and it wasn't set up for this listener.
-  const [only, ...others] = [...section('brokers').keys()].filter((name) => mayHaveListener(urlOf(name)));
-  if (!hasListener && isAsConfigured && others.length === 0 && !hasCatalog) set('kafka', 'broker', only);
+  // The only configured Kafka broker gets a proxy by default, unless a catalog (the database of views) is
+  // configured: another service may be using that catalog, and it wasn't set up for this proxy.
+  const [only, ...others] = [...section('brokers').keys()].filter((name) => mayHaveProxy(urlOf(name)));
+  if (!hasProxy && isAsConfigured && others.length === 0 && !hasCatalog) set('kafka', 'broker', only);
   for (const key of ['advertised_host', 'advertised_ports', 'ports', 'server_names', 'tls_cert', 'tls_key', 'tls_ca'])
     section('kafka').delete(key);
   const broker = given.value('kafka', 'broker') as string | undefined;
@@ -162,7 +162,7 @@ function checkPort(port: string, flag: string): void {
     refuse('invalid_request', `${flag} takes a number up to ${PORT_MAX}, not ${JSON.stringify(port)}.`);
 }
 
-function mayHaveListener(url: string): boolean {
+function mayHaveProxy(url: string): boolean {
   return schemeOf(url)?.hasStreams !== true;
 }
 

@@ -13,7 +13,7 @@ export function sortInputs(
 ): { brokers: BrokerArgument[]; files: string[] } {
   const read = inputs.map((input) => parseBrokerArgument(input, options));
   const unnamed = read.filter((one) => one !== undefined).filter(({ givenAs }) => givenAs !== 'name');
-  // Brokers given by address are named in this order. Kafka goes first, so that the broker behind the Kafka listener
+  // Brokers given by address are named in this order. Kafka goes first, so that the broker behind the Kafka proxy
   // gets the default name.
   unnamed.sort((a, b) => Number(a.hasStreams) - Number(b.hasStreams));
   const urls = [...new Set(unnamed.map(({ url }) => url))];

@@ -74,7 +74,7 @@ export async function runUi(names: readonly string[], options: UiArguments): Pro
   }
 }
 
-/** Checks that every broker answers. Returns the cluster that the Kafka listener proxies, if there is one. */
+/** Checks that every broker answers. Returns the cluster behind the Kafka proxy, if there is one. */
 async function visitAll({ config, brokers, hasAllClusters }: UiConfig): Promise<VisitedCluster | undefined> {
   const cluster = config.kafka && (await visitCluster(config.kafka.stream, config.kafka.broker));
   const visits = Object.entries(readableBrokers(config)).map(([name, one]) => visitBroker(name, one, brokers));
@@ -108,7 +108,7 @@ function catalogOf({ config, brokers: [first] }: UiConfig, cluster: VisitedClust
 }
 
 /**
- * Starts the service. Without `--listener-port`, the Kafka listener uses its default ports if all of them are free, and
+ * Starts the service. Without `--listener-port`, the Kafka proxy uses its default ports if all of them are free, and
  * otherwise any free ports.
  */
 async function started(

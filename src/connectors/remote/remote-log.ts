@@ -49,7 +49,7 @@ export interface RemoteLog {
    * broker can't tell right now. If the catalog lists it as a view (`isListed`), only its emptiness is checked.
    */
   isViewTopic?(topic: string, isListed: boolean, signal: AbortSignal): Promise<boolean | undefined>;
-  /** Returns those of the topics that are views, if this is the address of Winnow's Kafka listener. */
+  /** Returns those of the topics that are views, if this is the address of Winnow's Kafka proxy. */
   servedViews?(topics: readonly string[], signal: AbortSignal): Promise<string[]>;
   /** Returns each topic's storage, in order, as far as it is known when `until` aborts. It never fails. */
   storage?(topics: readonly TopicName[], until: AbortSignal): Promise<Storage[]>;

@@ -66,8 +66,8 @@ export async function findSourceTopic(
   const { stream, topic } = present;
   const only = target.kind === 'group' ? winnow.groups({ stream, topic, group: target.group }) : undefined;
   const [status] = only ? await listOf(only).catch(() => []) : [];
-  const listeners = stream === me.info.kafka?.stream ? { broker: stream } : {};
-  return parseTopicLocation({ stream, topic, ...(status?.place ?? listeners) });
+  const proxyPlace = stream === me.info.kafka?.stream ? { broker: stream } : {};
+  return parseTopicLocation({ stream, topic, ...(status?.place ?? proxyPlace) });
 }
 
 /** Returns undefined if there is no such view or group. Throws if it has a filter that can't be read. */

@@ -95,7 +95,7 @@ export function sharedFilterText(members: readonly GroupOrViewStatus[]): string 
 }
 
 /** Without `load`, the rates are unavailable. A row of several tenants shows their highest lag, and sums the rest. */
-export function columnsOf(hasListener: boolean, load: KafkaLoad | undefined): FigureColumn[] {
+export function columnsOf(hasProxy: boolean, load: KafkaLoad | undefined): FigureColumn[] {
   const loads = new Map(load?.views?.map((row) => [row.view, row]));
   const unlisted = load?.complete && load.omitted === 0 ? 0 : NaN;
   const rate = (member: 'records_matched' | 'bytes_sent' | 'worker_ms') => (status: GroupOrViewStatus) =>
@@ -106,7 +106,7 @@ export function columnsOf(hasListener: boolean, load: KafkaLoad | undefined): Fi
     const lag = highestOf(members.map(lagOf));
     return { ...lag, text: lagText(lag) };
   };
-  const ofListener = [
+  const ofProxy = [
     { id: 'matches', heading: 'Delivered/s', cellOf: summed(rate('records_matched'), rateText) },
     { id: 'sent', heading: 'Sent/s', cellOf: summed(rate('bytes_sent'), (bytes) => bytesText(Math.ceil(bytes))) },
     { id: 'time', heading: 'Worker ms/s', cellOf: summed(rate('worker_ms'), rateText) },
@@ -118,7 +118,7 @@ export function columnsOf(hasListener: boolean, load: KafkaLoad | undefined): Fi
   ];
   return [
     { id: 'lag', heading: 'Records to scan', cellOf: lagCell },
-    ...(hasListener ? ofListener : []),
+    ...(hasProxy ? ofProxy : []),
     { id: 'left-out', heading: 'Left out', cellOf: summed(leftOutOf, countText) },
   ];
 }

@@ -64,8 +64,8 @@ export async function loadGrepSetting(
   const hasView = entries.some(({ topic, is_view }) => is_view && names.includes(topic));
   // No need to test for private views: where they exist, the proxy requires SASL or a client certificate.
   const isOpen = kafka?.address !== undefined && kafka.sasl === undefined && !kafka.needs_certificate;
-  const listener = isOpen ? `${kafka.tls ? 'kafkas' : 'kafka'}://${kafka.address}` : undefined;
-  return { source, hasView, listener, service: { address, path }, isLive };
+  const proxy = isOpen ? `${kafka.tls ? 'kafkas' : 'kafka'}://${kafka.address}` : undefined;
+  return { source, hasView, proxy, service: { address, path }, isLive };
 }
 
 function GrepLine({ line, isDirect }: { line: string; isDirect: boolean }): VNode {

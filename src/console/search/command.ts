@@ -16,7 +16,7 @@ export interface GrepSetting {
   /** True if the search names a view. */
   readonly hasView: boolean;
   /** The address of Winnow's Kafka proxy, if a command can read the view there without a login or a certificate. */
-  readonly listener: string | undefined;
+  readonly proxy: string | undefined;
   /** The service's address, and the parts (broker or store, stream) that precede a topic's name in a command for it. */
   readonly service: { readonly address: string; readonly path: readonly string[] };
   readonly isLive: boolean;
@@ -56,10 +56,10 @@ export function grepOf(question: SearchQuery, setting: GrepSetting): { line: str
 }
 
 /** Returns where a command can read the records itself. Undefined if it must ask the service. */
-export function serverOf({ topics }: SearchQuery, { source, hasView, listener }: GrepSetting): string | undefined {
+export function serverOf({ topics }: SearchQuery, { source, hasView, proxy }: GrepSetting): string | undefined {
   if (!hasView || source?.address === undefined) return source?.address;
   // Only the service reads views and topics in one search.
-  return topics === undefined ? listener : undefined;
+  return topics === undefined ? proxy : undefined;
 }
 
 function addressOf(server: string, { source, topics = [source.topic!] }: SearchQuery): string {

@@ -25,7 +25,7 @@ export interface Caller {
   readonly endsAtMs?: number;
 }
 
-/** Any of these actions lets a caller see a view, including the Kafka listener's address. */
+/** Any of these actions lets a caller see a view, including the Kafka proxy's address. */
 export const SEE_VIEW: readonly Action[] = ['source:read', 'filter:read', 'filter:admin'];
 
 /** Any of these actions lets a caller see who may read a private view. */

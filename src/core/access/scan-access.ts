@@ -10,7 +10,7 @@
  *   The worker that opens a file checks the denials against its real path (`engine/source/files/links.ts`).
  * - A whole partition is located from the source, not from a path that the caller chooses. So for a group,
  *   `source:read` is enough to read it from a store or a broker.
- * - The listener's broker always needs a `broker:` grant. Its ACLs decide who reads there, and keys get `source:read`
+ * - The proxy's broker always needs a `broker:` grant. Its ACLs decide who reads there, and keys get `source:read`
  *   on its groups just to watch them.
  * - One part of a joined grant must allow the whole read (`grant.ts`).
  */
@@ -65,7 +65,7 @@ interface Asking {
   /** `undefined` if authentication is off. */
   readonly caller: Caller | undefined;
   readonly permit: PermissionCheck;
-  readonly listenersBroker?: string | undefined;
+  readonly proxyBroker?: string | undefined;
 }
 
 /** The service's brokers. */
@@ -81,7 +81,7 @@ interface MissingRight {
 }
 
 /** Throws `forbidden` if the scan isn't allowed. Returns a function that tells whether it is still allowed. */
-export function scanAccess({ caller, permit, listenersBroker }: Asking, request: WantedScan) {
+export function scanAccess({ caller, permit, proxyBroker }: Asking, request: WantedScan) {
   if (caller === undefined) return () => true;
   const { stream, topic } = request.source;
   const groups = request.filters.length === 0 ? [undefined] : [...new Set(request.filters.map(({ group }) => group))];
@@ -92,9 +92,9 @@ export function scanAccess({ caller, permit, listenersBroker }: Asking, request:
     if (isRuledOut(caller.grant.permissions, 'source:read', resourceOf(group)))
       refuseDenied('source:read', resourceOf(group));
     const lack = lackOfAll(partsOf(caller.grant), caller.grant, (one) =>
-      findMissingScanRight(one, caller, request, group, listenersBroker),
+      findMissingScanRight(one, caller, request, group, proxyBroker),
     );
-    if (lack !== undefined) refuseMissingRight(lack, scanAdvice(request, group, listenersBroker));
+    if (lack !== undefined) refuseMissingRight(lack, scanAdvice(request, group, proxyBroker));
   }
   const check = (): void => groups.forEach((group) => permit(['source:read'], resourceOf(group)));
   check();
@@ -219,7 +219,7 @@ function findMissingScanRight(
   caller: Caller,
   request: WantedScan,
   group: string | undefined,
-  listenersBroker?: string,
+  proxyBroker?: string,
 ): MissingRight | undefined {
   const { source, segments = [], store, broker } = request;
   const resource = { stream: source.stream, topic: source.topic, group: group ?? NO_GROUP };
@@ -235,7 +235,7 @@ function findMissingScanRight(
     return { what: 'reading this partition from the store', field: '/store' };
   }
   if (broker === undefined || isBrokerGranted(grant, broker, source)) return undefined;
-  if (broker !== listenersBroker && isOpened(grant, resource)) return undefined;
+  if (broker !== proxyBroker && isOpened(grant, resource)) return undefined;
   return { what: 'reading this topic from the broker', field: '/broker' };
 }
 
@@ -272,12 +272,12 @@ function isFileOfRole({ streams }: Grant, { grant: { permissions } }: Caller, pa
 }
 
 /** A role covers only its topics' folders, so if the request names files by path, the advice names only grants. */
-function scanAdvice(request: WantedScan, group: string | undefined, listenersBroker?: string): string {
+function scanAdvice(request: WantedScan, group: string | undefined, proxyBroker?: string): string {
   const { source, segments = [], broker } = request;
   const files = storeGrantsFor(segments);
   const role = files.length === 0 ? roleToSearch(request) : undefined;
   if (group === undefined) return formatGrantRequest([...grantsToSearch(request), ...files], role);
-  const onBroker = broker !== undefined && broker === listenersBroker ? [brokerGrantFor(broker, source)] : [];
+  const onBroker = broker !== undefined && broker === proxyBroker ? [brokerGrantFor(broker, source)] : [];
   return formatGrantRequest([actionGrant('source:read', { ...source, group }), ...onBroker, ...files], role);
 }
 
@@ -295,7 +295,7 @@ function refuseMissingRight({ what, field }: MissingRight, advice: string): neve
   refuse('forbidden', `Your API key or token does not allow ${what}. ${advice}`, field === undefined ? {} : { field });
 }
 
-/** True if the grant has `source:read` on the group. That opens the topic everywhere but on the listener's broker. */
+/** True if the grant has `source:read` on the group. That opens the topic everywhere but on the proxy's broker. */
 function isOpened({ permissions }: Grant, resource: NonNullable<Resource>): boolean {
   return resource.group !== NO_GROUP && isPermitted(permissions, 'source:read', resource);
 }

@@ -35,10 +35,10 @@ export const LOG_ENDS_KEPT = 1024;
 export const VIEW_STOP_HELD_MS = 10_000;
 
 /** The groups whose blocking records and counters are kept in memory: those of a full catalog. */
-export const LISTENER_GROUPS_KEPT = 16_384;
+export const PROXY_GROUPS_KEPT = 16_384;
 
 /** The groups that get their own metric series. Each has six, so they add about 150 KB to a scrape. */
-export const LISTENER_GROUP_LABELS_MAX = 256;
+export const PROXY_GROUP_LABELS_MAX = 256;
 
 /** The skipped records that a group remembers. If it reads an older one again, it stops there again. */
 export const SKIPS_PER_GROUP_MAX = 1024;

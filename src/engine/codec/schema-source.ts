@@ -163,7 +163,7 @@ export interface SchemaSetup {
   /** The registries by name. The default registry has the key undefined. None by default. */
   readonly registries?: ReadonlyMap<string | undefined, SchemaOptions>;
   /** The name of the registry that the Kafka proxy uses for all fetches and views. */
-  readonly listenersRegistry?: string | undefined;
+  readonly proxyRegistry?: string | undefined;
 }
 
 export const NO_REGISTRY: SchemaOptions = { hasRegistry: false, idBytes: 4, origin: '' };

@@ -336,7 +336,7 @@ export interface ObservedFault {
   readonly offset: number | undefined;
   readonly reason: string;
   /** True if the Kafka proxy found the fault. The offset stored in the catalog then says nothing about it. */
-  readonly byListener?: true;
+  readonly byProxy?: true;
 }
 
 export interface PartitionOffset {
@@ -345,7 +345,7 @@ export interface PartitionOffset {
 }
 
 /** The faults at which a group is stuck in the Kafka proxy, and the offsets that it may skip, by partition. */
-export interface ListenerStops {
+export interface ProxyStops {
   readonly stuck: readonly GroupFault[];
   readonly skips: ReadonlyMap<number, readonly number[]>;
 }
@@ -408,9 +408,9 @@ export interface GroupProgress {
   note(notes: readonly ReadNote[]): Promise<FaultEvent[]>;
   /** Marks some of the faults that groups have moved past as closed. If there are none, it writes nothing. */
   closePassed(): Promise<FaultEvent[]>;
-  listenerStops(key: GroupKey): Promise<ListenerStops>;
-  /** Like `listenerStops`, for many views at once, in the order of `names`. */
-  stopsOfViews(stream: string, names: readonly string[]): Promise<ListenerStops[]>;
+  proxyStops(key: GroupKey): Promise<ProxyStops>;
+  /** Like `proxyStops`, for many views at once, in the order of `names`. */
+  stopsOfViews(stream: string, names: readonly string[]): Promise<ProxyStops[]>;
   /** Returns the faults at which the views of a stream are stuck. */
   viewStops(stream: string): Promise<FaultEvent[]>;
   /**
@@ -418,7 +418,7 @@ export interface GroupProgress {
    * the group doesn't read through the proxy. `authorize` works as in `Catalog.apply`. The groups in `others` get the
    * same skip, whether or not they are stuck.
    */
-  skipInListener(
+  skipInProxy(
     key: GroupKey,
     record: PartitionOffset,
     authorize: () => void,

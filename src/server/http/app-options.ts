@@ -5,7 +5,7 @@ import type { Audit } from '../audit/audit.js';
 import type { Catalog, GroupKey } from '../catalog/catalog.js';
 import type { StoredView } from '../catalog/views/view.js';
 import type { KafkaTopics } from '../catalog/views/views.js';
-import type { ListenerSettings } from '../../config/listener-settings.js';
+import type { KafkaProxySettings } from '../../config/kafka-proxy-settings.js';
 import type { Config } from '../../config/load.js';
 import type { Clock, WallClock } from '../../core/clock.js';
 import type { EngineName } from '../../core/engine.js';
@@ -57,12 +57,12 @@ declare module 'fastify' {
   }
 }
 
-/** What the scan service calls on the Kafka listener. `views/kafka-service.ts` adds the members that only views use. */
+/** What the scan service calls on the Kafka proxy. `views/kafka-service.ts` adds the members that only views use. */
 export interface KafkaSide {
-  readonly settings: ListenerSettings;
-  /** The broker behind the listener, with Winnow's own login. */
+  readonly settings: KafkaProxySettings;
+  /** The broker behind the proxy, with Winnow's own login. */
   readonly cluster: Cluster;
-  /** Returns the `HOST:PORT` that the listener advertises to clients. */
+  /** Returns the `HOST:PORT` that the proxy advertises to clients. */
   address(): string;
   topics(): Promise<KafkaTopics>;
   /** The latest answer of `topics`, which may be out of date. */
@@ -117,7 +117,7 @@ export interface AppOptions {
   readonly groupMonitor: GroupMonitor | undefined;
   /** Present with a catalog. Queries the catalog, and takes 2 s at most. */
   readonly isCatalogUp?: (() => Promise<boolean>) | undefined;
-  /** Present with a Kafka listener. */
+  /** Present with a Kafka proxy. */
   readonly kafka: KafkaSide | undefined;
   /** A function, because the routes are built before the runner exists (`service.ts` explains why). */
   readonly runner: () => Runner;
@@ -126,6 +126,6 @@ export interface AppOptions {
   readonly whyNotReady: () => Promise<string | undefined>;
   /** True once `http.drain_time` has begun. */
   readonly isDraining: () => boolean;
-  /** Returns the listener's side of HAProxy's health checks. Undefined while no Kafka listener is open. */
+  /** Returns the proxy's side of HAProxy's health checks. Undefined while no Kafka proxy is open. */
   readonly handover?: () => Balanced | undefined;
 }

@@ -26,7 +26,7 @@ import type { RequestContext, Rights, ScanSlot } from '../run/run-request.js';
 import { statusOf } from '../../api/problem.js';
 import type { SchemaList } from '../../api/schema-list.js';
 import { type KnownViews, type PathNames, RequestAudit } from './audit/request-audit.js';
-import { type ListenerTopics, ownSchemasFinder } from './auth/own-schemas.js';
+import { type ProxyTopics, ownSchemasFinder } from './auth/own-schemas.js';
 import type { OpenRequest } from './client-error.js';
 import type { Logger } from './log.js';
 import type { ScanSummary } from './scan-summary.js';
@@ -60,7 +60,7 @@ interface TraceDeps {
   readonly log: Pick<Logger, 'debug' | 'info' | 'error'>;
   readonly config: Config;
   readonly audit: Audit | undefined;
-  readonly kafka: (ListenerTopics & KnownViews) | undefined;
+  readonly kafka: (ProxyTopics & KnownViews) | undefined;
   readonly schemas: SchemaList;
 }
 
@@ -109,8 +109,8 @@ export class RequestTrace implements OpenRequest {
   readonly mayList = (): boolean => this.caller === undefined;
   readonly baseOfView: NonNullable<RequestContext['baseOfView']>;
 
-  /** The broker name of the listener's cluster (`kafka.stream`), unless a `[brokers]` entry has that name. */
-  readonly listenersBroker: string | undefined;
+  /** The broker name of the proxy's cluster (`kafka.stream`), unless a `[brokers]` entry has that name. */
+  readonly proxyBroker: string | undefined;
 
   /** Returns the caller with its current grants, or `undefined` once its key is revoked. */
   callerNow: () => Caller | undefined = () => this.caller;
@@ -132,7 +132,7 @@ export class RequestTrace implements OpenRequest {
     this.audit = new RequestAudit({ audit, kafka, route: declared, request: reply.req, path });
     this.deps = deps;
     const stream = config.kafka?.stream;
-    this.listenersBroker = stream === undefined || Object.hasOwn(config.brokers, stream) ? undefined : stream;
+    this.proxyBroker = stream === undefined || Object.hasOwn(config.brokers, stream) ? undefined : stream;
     this.baseOfView = async (topicId) => {
       const view = (await kafka?.topics())?.viewWithId(topicId);
       return view && (maySeeView(this.caller, view) ? view.topic : null);

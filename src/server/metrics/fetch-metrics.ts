@@ -1,8 +1,8 @@
 /**
- * Counts the fetches through the Kafka listener, in total and by group or view. Only the groups and views that examined
+ * Counts the fetches through the Kafka proxy, in total and by group or view. Only the groups and views that examined
  * the most bytes get their own Prometheus series.
  */
-import { LISTENER_GROUP_LABELS_MAX, LISTENER_GROUPS_KEPT } from '../../core/limits/fetch-limits.js';
+import { PROXY_GROUP_LABELS_MAX, PROXY_GROUPS_KEPT } from '../../core/limits/fetch-limits.js';
 import { PARTITION_LABELS_MAX } from '../../core/limits/status-limits.js';
 import { onceForEach } from '../../core/once-for-each.js';
 import { namesOf } from '../../core/view-key.js';
@@ -111,7 +111,7 @@ export class FetchMetrics {
     this.#latest = tally;
     this.#groups.delete(key);
     this.#groups.set(key, tally);
-    if (this.#groups.size > LISTENER_GROUPS_KEPT) this.#groups.delete(this.#groups.keys().next().value!);
+    if (this.#groups.size > PROXY_GROUPS_KEPT) this.#groups.delete(this.#groups.keys().next().value!);
   }
 
   /** Returns undefined unless this process has filtered for the group. */
@@ -125,7 +125,7 @@ export class FetchMetrics {
   series(): GaugeSeries {
     const busiest = [...this.#groups.values()]
       .toSorted((a, b) => b.counts.bytes_examined - a.counts.bytes_examined)
-      .slice(0, LISTENER_GROUP_LABELS_MAX);
+      .slice(0, PROXY_GROUP_LABELS_MAX);
     const offsets = busiest.flatMap(({ name, lastOffsets }) =>
       [...lastOffsets].map(([partition, offset]) => [{ ...name, partition: String(partition) }, offset] as const),
     );

@@ -23,7 +23,7 @@ const PARTITION_LABELS = { ...GROUP_LABELS, partition: [] } as const;
 /** `renewal-figures.ts` bounds the number of series with these labels. */
 const CERTIFICATE_LABELS = { setting: [], file: [], kind: [], subject: [] } as const;
 
-/** What the Kafka listener counts both in total and by group. `fetch-metrics.ts` bounds the series of groups. */
+/** What the Kafka proxy counts both in total and by group. `fetch-metrics.ts` bounds the series of groups. */
 export const FETCH_COUNTS = [
   'reads',
   'records_examined',
@@ -55,7 +55,7 @@ const WITHHELD_REASONS = [
 ] as const;
 export type WithheldReason = (typeof WITHHELD_REASONS)[number];
 
-/** The Kafka listener's memory. The first two share `kafka.cache_max`, and each of the others has `kafka.buffer_max`. */
+/** The Kafka proxy's memory. The first two share `kafka.cache_max`, and each of the others has `kafka.buffer_max`. */
 const MEMORY_POOLS = ['batches', 'results', 'requests', 'replies', 'filtered'] as const;
 export type MemoryPool = (typeof MEMORY_POOLS)[number];
 

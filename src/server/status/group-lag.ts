@@ -44,7 +44,7 @@ export interface LagOptions {
   readonly groupMsMax: number;
   /** If false, records are sampled only where that is the only way to check that a stored offset fits the log. */
   readonly isEstimating?: boolean;
-  /** Present with a Kafka listener. */
+  /** Present with a Kafka proxy. */
   readonly kafka: KafkaLag | undefined;
   readonly tallies: GroupTallies | undefined;
   readonly fetches: Pick<FetchMetrics, 'ofGroup'>;
@@ -64,7 +64,7 @@ export interface Measurable extends Overtaken {
   figuresOf(id: number): Figures | Promise<Figures>;
 }
 
-/** Asks the cluster behind the Kafka listener about its groups. One instance serves one measurement. */
+/** Asks the cluster behind the Kafka proxy about its groups. One instance serves one measurement. */
 export interface KafkaLag {
   /** Reads the group's commits and the ranges of its topic. */
   loadTopic(progress: Progress): Promise<Measurable>;
@@ -145,7 +145,7 @@ export class LagMeasurement {
   }
 
   #kafka(): KafkaLag {
-    return this.#options.kafka ?? refuseWithoutListener();
+    return this.#options.kafka ?? refuseWithoutProxy();
   }
 
   async #readersOf(view: StoredView): ReturnType<KafkaLag['measureReaders']> {
@@ -243,7 +243,7 @@ function faultMembers(faultState: FaultState | undefined): Pick<GroupStatus, 'st
 }
 
 /** Replicas that share a catalog may listen for different clusters, or for none. */
-export function refuseWithoutListener(): never {
+export function refuseWithoutProxy(): never {
   refuse('unsupported', 'Kafka has these offsets. Ask a replica that runs the Kafka listener for this stream.');
 }
 

@@ -140,9 +140,9 @@ export class GroupMonitor {
     };
   }
 
-  /** Takes note that a group reads through the Kafka listener. */
-  noteListenerRead(reader: NotedReader): void {
-    // A view is always read through the listener, so that needs no note.
+  /** Takes note that a group reads through the Kafka proxy. */
+  noteProxyRead(reader: NotedReader): void {
+    // A view is always read through the proxy, so that needs no note.
     if (isViewKey(reader.group)) return;
     this.#enqueueNote(keyOfReader(reader), SOURCE_NOTE_REPEAT_MS, { place: 'listener', ...reader });
   }

@@ -1,12 +1,12 @@
 /**
- * What this replica has seen of each group's reads, through HTTP or the Kafka listener: the records that were left out,
+ * What this replica has seen of each group's reads, through HTTP or the Kafka proxy: the records that were left out,
  * the partitions that wait, and what the catalog doesn't keep about a fault (docs/operating/monitoring.md).
  *
  * Invariant: counts belong to one policy generation of a group, so they restart when its filter changes.
  */
 import type { GroupKey, GroupObject, ObservedFault, NotedReader } from '../catalog/catalog.js';
 import type { Clock } from '../../core/clock.js';
-import { LISTENER_GROUPS_KEPT } from '../../core/limits/fetch-limits.js';
+import { PROXY_GROUPS_KEPT } from '../../core/limits/fetch-limits.js';
 import {
   FAULT_FACTS_KEPT,
   LEFT_OUT_RECENT_RECORDS,
@@ -83,7 +83,7 @@ export class GroupTallies {
   readonly waits: ReaderWaits;
   readonly #clock: Clock;
   readonly #warn: Warn;
-  readonly #tallies = new RecentlyUsed<Tally>(LISTENER_GROUPS_KEPT, Infinity);
+  readonly #tallies = new RecentlyUsed<Tally>(PROXY_GROUPS_KEPT, Infinity);
   /** By partition of a group. */
   readonly #faults = new RecentlyUsed<ObservedFault & NamedFault>(FAULT_FACTS_KEPT, Infinity);
 

@@ -1,5 +1,5 @@
 /**
- * Tracks at which offsets, and for how long, the consumers of groups and views wait in this replica's Kafka listener
+ * Tracks at which offsets, and for how long, the consumers of groups and views wait in this replica's Kafka proxy
  * (docs/contract/kafka-progress.md "When a partition waits"). It needs no catalog, so it works during an outage too.
  *
  * Invariants:
@@ -8,7 +8,7 @@
  */
 import type { GroupKey } from '../catalog/catalog.js';
 import { type Clock, WALL_CLOCK } from '../../core/clock.js';
-import { LISTENER_GROUPS_KEPT, VIEW_STOP_HELD_MS } from '../../core/limits/fetch-limits.js';
+import { PROXY_GROUPS_KEPT, VIEW_STOP_HELD_MS } from '../../core/limits/fetch-limits.js';
 import {
   WAIT_AGE_MS_MAX,
   WAIT_GAP_MS_MAX,
@@ -130,7 +130,7 @@ export class ReaderWaits {
   #waitsIn(group: GroupKey, partition: number): SeenWait[] | undefined {
     this.#sweep();
     const key = keyOf(group);
-    if (!this.#groups.has(key) && this.#groups.size < LISTENER_GROUPS_KEPT)
+    if (!this.#groups.has(key) && this.#groups.size < PROXY_GROUPS_KEPT)
       this.#groups.set(key, { group, partitions: new Map() });
     const partitions = this.#groups.get(key)?.partitions;
     if (partitions?.has(partition) === false && partitions.size < WAIT_PARTITIONS_MAX) partitions.set(partition, []);

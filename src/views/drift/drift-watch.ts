@@ -10,7 +10,7 @@
  */
 import type { Catalog, GroupKey } from '../../server/catalog/catalog.js';
 import type { KafkaTopics } from '../../server/catalog/views/views.js';
-import type { ListenerSettings } from '../../config/listener-settings.js';
+import type { KafkaProxySettings } from '../../config/kafka-proxy-settings.js';
 import type { Clock } from '../../core/clock.js';
 import { asRefusal, Refusal } from '../../core/error-codes.js';
 import * as limits from '../../core/limits/drift-limits.js';
@@ -29,7 +29,7 @@ import { bytesOf, driftKey, PartitionWatch } from './partition-watch.js';
 import { type RunTask, type WatchedFilter, WatchedFilters } from './watched-filters.js';
 
 export interface DriftWatchOptions {
-  readonly settings: Pick<ListenerSettings, 'stream' | 'drift_interval'>;
+  readonly settings: Pick<KafkaProxySettings, 'stream' | 'drift_interval'>;
   readonly catalog: Pick<Catalog, 'progress' | 'revision' | 'driftNotes'>;
   readonly clock: Clock;
   readonly stopped: AbortSignal;

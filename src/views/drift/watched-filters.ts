@@ -1,4 +1,4 @@
-/** Lists the views and filtered groups of the listener's stream, each with the fields that it tests or hides. */
+/** Lists the views and filtered groups of the proxy's stream, each with the fields that it tests or hides. */
 import type { Catalog, GroupKey, Revision } from '../../server/catalog/catalog.js';
 import type { StoredView } from '../../server/catalog/views/view.js';
 import type { KafkaTopics } from '../../server/catalog/views/views.js';

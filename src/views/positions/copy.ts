@@ -2,7 +2,7 @@
  * Copies a Kafka group's offsets between a view (a filtered virtual topic) and its base (the source topic), with
  * Winnow's own login (docs/contract/views.md "Copying a group's offsets"). `plans/copy-plan.ts` chooses the offsets.
  *
- * A commit *falls* to 0 when a consumer bypasses Winnow's Kafka proxy (the listener), because at the broker a view is
+ * A commit *falls* to 0 when a consumer bypasses Winnow's Kafka proxy, because at the broker a view is
  * an empty topic. A group's *trail* is the catalog's record of its earlier commits (`trail.ts`).
  *
  * Invariants:
@@ -133,7 +133,7 @@ async function planOf(
 }
 
 /**
- * If the partition's commit fell to 0, returns the earlier commit. A deliberate reset to 0 through the listener counts
+ * If the partition's commit fell to 0, returns the earlier commit. A deliberate reset to 0 through the proxy counts
  * as a fall only if the request has `if_fallen: 'restore'`.
  */
 function fallIn(

@@ -30,7 +30,7 @@ export class ClientIdentity {
   /** The owner of an OAUTHBEARER token. Until `#reader.login` is `sasl`, the broker may still refuse the token. */
   #token: TokenOwner | undefined;
 
-  /** `subject` is that of the client's certificate, if the listener has verified one. */
+  /** `subject` is that of the client's certificate, if the proxy has verified one. */
   constructor(address: string, subject: string | undefined) {
     this.#subject = subject;
     this.#reader = { caller: subject ?? null, login: subject === undefined ? 'none' : 'certificate', address };

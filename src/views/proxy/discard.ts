@@ -1,7 +1,7 @@
 /**
  * Frees large buffers immediately, instead of at the next garbage collection.
  *
- * PERF: such buffers count toward V8's trigger for a full collection, and the listener makes too little other garbage
+ * PERF: such buffers count toward V8's trigger for a full collection, and the proxy makes too little other garbage
  * for minor collections to free them first. So every 8 MiB would cost a full collection, about 40 ms of CPU time.
  */
 import { freeBytes } from '../../core/free-bytes.js';

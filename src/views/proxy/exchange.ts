@@ -23,7 +23,7 @@ export type ReadRight = 'granted' | 'denied' | 'untold' | 'no topic';
 export type ReadRights = ReadonlyMap<string, ReadRight>;
 
 /**
- * Who is fetching, as far as the listener knows: a consumer `group`, a client `named` in the configuration, a client
+ * Who is fetching, as far as the proxy knows: a consumer `group`, a client `named` in the configuration, a client
  * whose group is `unknown`, or one that has named several groups (`unclear`).
  *
  * `otherwise` is the fallback from an entry of `kafka.clients` that matches the client id: a saved filter, or null for
@@ -121,7 +121,7 @@ export interface FetchCall {
    * for. Never waits, and returns 0 when others need the memory. Call it at most once for each `forward`.
    */
   spare(bytes: number): number;
-  /** Returns the address under which clients reach that broker through the listener. */
+  /** Returns the address under which clients reach that broker through the proxy. */
   advertised(nodeId: number, address: BrokerAddress): Promise<BrokerAddress>;
   /**
    * Sends a body to the broker with the header of the client's request. The reply is in a pooled shared buffer, valid

@@ -27,7 +27,7 @@ export type FetchRequest = Flat<typeof FETCH.request>;
 export type RequestedPartition = PartitionOf<typeof FETCH.request>;
 export type FetchedPartition = PartitionOf<typeof FETCH.reply>;
 export type ReplyTopic = Topic<Writable<FetchedPartition>>;
-/** A Fetch that the listener builds itself. Omitted fields get their default values. */
+/** A Fetch that the proxy builds itself. Omitted fields get their default values. */
 export type OwnFetch = Partial<Omit<FetchRequest, 'partitions'>> & {
   readonly partitions: readonly (Partial<RequestedPartition> & FetchedPartitionName)[];
 };

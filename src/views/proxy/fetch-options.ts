@@ -1,5 +1,5 @@
 /** What `createFetchHandler(options): FetchHandler` in `../fetch/handler.ts` needs from the service. */
-import type { ListenerSettings } from '../../config/listener-settings.js';
+import type { KafkaProxySettings } from '../../config/kafka-proxy-settings.js';
 import type { Clock } from '../../core/clock.js';
 import type { Metrics } from '../../server/metrics/metrics.js';
 import type { CatalogGrace } from '../../server/run/groups/catalog-grace.js';
@@ -11,7 +11,7 @@ import type { FiltersFetches } from './passes/filter-request.js';
 
 export interface FilteringOptions {
   readonly settings: Pick<
-    ListenerSettings,
+    KafkaProxySettings,
     | 'stream'
     | 'compression'
     | 'require_filter'

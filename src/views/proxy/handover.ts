@@ -11,7 +11,7 @@
  *   over two replicas, the client would stall, or be mistaken for another program with the same client id.
  * - Anyone can send a health check, so a check affects only the connections that come from the same address.
  */
-import type { ListenerSettings } from '../../config/listener-settings.js';
+import type { KafkaProxySettings } from '../../config/kafka-proxy-settings.js';
 import type { BalancerCheck, Balanced } from '../../core/balancer-check.js';
 import type { Clock } from '../../core/clock.js';
 
@@ -42,12 +42,12 @@ export interface Movable {
 
 /** An address that connections come from. */
 interface Peer {
-  /** Maps each connection to its broker's number (node id or listener port). Oldest connection first. */
+  /** Maps each connection to its broker's number (node id or proxy port). Oldest connection first. */
   readonly connections: Map<Movable, number>;
   check?: BalancerCheck;
 }
 
-type Settings = Pick<ListenerSettings, 'handover_time' | 'behind_balancer' | 'connection_age'>;
+type Settings = Pick<KafkaProxySettings, 'handover_time' | 'behind_balancer' | 'connection_age'>;
 
 export class Handover implements Balanced {
   readonly #settings: Settings;

@@ -1,4 +1,4 @@
-/** What the listener knows of Kafka's client libraries: how each is recognised, and what it can be sent. */
+/** What the proxy knows of Kafka's client libraries: how each is recognised, and what it can be sent. */
 import type { Marker } from '../../connectors/kafka/client/fetched-batches.js';
 import type { FetchCall } from './exchange.js';
 import type { FetchRequest } from './fetch-messages.js';

@@ -1,4 +1,4 @@
-/** Limits on the connections of the Kafka listener, each with its reason. Others are settings in `[kafka]`. */
+/** Limits on the connections of the Kafka proxy, each with its reason. Others are settings in `[kafka]`. */
 
 const KIB = 1024;
 
@@ -63,7 +63,7 @@ export const HANDSHAKE_LIMITS = {
   turnMs: 300,
   /** The minimum per turn. Running consumers alone can make turns exceed `turnMs`, and mustn't lock out new ones. */
   least: 4,
-  /** The maximum per turn. An idle listener completes this many within `turnMs`. */
+  /** The maximum per turn. An idle proxy completes this many within `turnMs`. */
   most: 48,
 } as const;
 

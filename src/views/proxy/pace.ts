@@ -3,7 +3,7 @@
  * workers or Winnow's own broker connections (docs/guides/kafka-listener.md "Limits").
  *
  * Each connection has a token bucket, called an *allowance*, for each partition. A request that exceeds an allowance
- * waits in one queue, the *line*, which the whole listener shares. For example, a consumer that seeks 30 times in a row
+ * waits in one queue, the *line*, which the whole proxy shares. For example, a consumer that seeks 30 times in a row
  * waits 20 ms for each of the last 10 seeks. Five such consumers wait 100 ms each, so together they cost no more than
  * one.
  *

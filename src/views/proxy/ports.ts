@@ -1,5 +1,5 @@
 /**
- * Opens the listener's ports, and maps each port or TLS server name (SNI) to a broker.
+ * Opens the proxy's ports, and maps each port or TLS server name (SNI) to a broker.
  *
  * Server names are case-insensitive, and a missing or unknown name leads to any broker. A dead broker's port stays
  * open, because only a connection attempt can show that the broker is back.
@@ -12,7 +12,7 @@
  */
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
-import type { ListenerSettings } from '../../config/listener-settings.js';
+import type { KafkaProxySettings } from '../../config/kafka-proxy-settings.js';
 import type { ServerNames } from '../../config/server-names.js';
 import { listenOn } from '../../core/dual-stack.js';
 import { isLoopback } from '../../core/loopback.js';
@@ -43,7 +43,7 @@ const TOO_MANY = `there are over ${BROKER_PORTS_MAX} brokers`;
 export class Ports {
   /** The port of `listen`. */
   private first = 0;
-  private readonly settings: ListenerSettings;
+  private readonly settings: KafkaProxySettings;
   private readonly events: PortEvents;
   private readonly servers: Server[] = [];
   private readonly ports = new Map<number, Promise<number>>();
@@ -53,7 +53,7 @@ export class Ports {
   private turn = 0;
   private isClosed = false;
 
-  constructor(settings: ListenerSettings, events: PortEvents) {
+  constructor(settings: KafkaProxySettings, events: PortEvents) {
     this.settings = settings;
     this.events = events;
   }
@@ -77,7 +77,7 @@ export class Ports {
     for (const nodeId of this.settings.ports.keys()) await this.portOf(nodeId);
   }
 
-  /** Records a broker's address. Returns the listener's address for that broker, once its port is open. */
+  /** Records a broker's address. Returns the proxy's address for that broker, once its port is open. */
   async advertised(nodeId: number, address: BrokerAddress): Promise<BrokerAddress> {
     const { advertised_host: host, serverNames } = this.settings;
     if (nodeId < 0 || address.port < 1 || address.port > PORT_MAX) {

@@ -22,7 +22,7 @@
  */
 import { isDefaultClientId, overridesGroup } from '../../config/client-ids.js';
 import { clientEntry } from '../../config/name-patterns.js';
-import type { ListenerSettings } from '../../config/listener-settings.js';
+import type { KafkaProxySettings } from '../../config/kafka-proxy-settings.js';
 import type { Clock } from '../../core/clock.js';
 import { GROUPS_KEPT_MAX } from './limits.js';
 import type { Reader } from './exchange.js';
@@ -85,12 +85,12 @@ type ByGroup = Exclude<Reader, { is: 'named' }>;
 const UNKNOWN: ByGroup = { is: 'unknown' };
 
 export class Readers {
-  private readonly settings: Pick<ListenerSettings, 'clients' | 'settle_time'>;
+  private readonly settings: Pick<KafkaProxySettings, 'clients' | 'settle_time'>;
   private readonly clock: Clock;
   private readonly clients = new Map<string, Client>();
   private outageAtMs: number;
 
-  constructor(settings: Pick<ListenerSettings, 'clients' | 'settle_time'>, clock: Clock) {
+  constructor(settings: Pick<KafkaProxySettings, 'clients' | 'settle_time'>, clock: Clock) {
     this.settings = settings;
     this.clock = clock;
     this.outageAtMs = clock.nowMs();

@@ -1,4 +1,4 @@
-/** What all of the listener's connections share. */
+/** What all of the proxy's connections share. */
 import type { Audit } from '../../server/audit/audit.js';
 import type { LoginTable } from '../../config/logins-file.js';
 import type { Arrivals } from './arrivals.js';

@@ -93,7 +93,7 @@ export class Relay {
   private hasFetched = false;
   private isPinned = false;
 
-  /** `subject` is the subject of the client's certificate, if the listener has verified a certificate. */
+  /** `subject` is the subject of the client's certificate, if the proxy has verified a certificate. */
   constructor(socket: Socket, route: PortRoute, context: RelayContext, subject?: string) {
     this.context = context;
     this.route = route;

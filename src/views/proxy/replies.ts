@@ -1,5 +1,5 @@
 /**
- * Rewrites a broker's replies for the client. Brokers' addresses are replaced with the listener's, and ApiVersions is
+ * Rewrites a broker's replies for the client. Brokers' addresses are replaced with the proxy's, and ApiVersions is
  * narrowed to the versions that the proxy supports. Topic ids are cached on the way. All other fields stay as they are.
  * `fetch/` handles Fetch and ShareFetch.
  *
@@ -74,7 +74,7 @@ export const rewriteProduce: Rewrite = async (body, version, cluster) => {
   return PRODUCE.reply.parts({ ...reply, endpoints: await advertise(reply.endpoints, cluster) }, version);
 };
 
-/** Returns the brokers with the addresses under which clients reach them through the listener. */
+/** Returns the brokers with the addresses under which clients reach them through the proxy. */
 export async function advertise<One extends Broker>(brokers: readonly One[], cluster: Advertiser): Promise<One[]> {
   if (brokers.length > BROKER_PORTS_MAX) throw new ConnectionFault(`a reply has over ${BROKER_PORTS_MAX} brokers`);
   const advertised: One[] = [];

@@ -1,4 +1,4 @@
-/** Reads what the listener must know of a request: its header, the groups that it names, and whether it has a reply. */
+/** Reads what the proxy must know of a request: its header, the groups that it names, and whether it has a reply. */
 import { type ApiName, APIS, APIS_BY_KEY, headerVersions } from '../../connectors/kafka/protocol/apis.js';
 import { FIND_COORDINATOR, MEMBER_APIS, OFFSET_FETCH } from '../../connectors/kafka/protocol/group-messages.js';
 import {
@@ -53,7 +53,7 @@ export function readRequest(message: Buffer): Request {
   return { name, version, isTooNew, correlationId, clientId, header, body };
 }
 
-/** Builds a request of the listener's own, with the client id and correlation id of the client's `request`. */
+/** Builds a request of the proxy's own, with the client id and correlation id of the client's `request`. */
 export function requestAfter(request: Request, name: ApiName, version: number, body: Uint8Array): Request {
   const { correlationId, clientId } = request;
   const start = { key: APIS[name].key, version, correlationId, clientId };

@@ -10,7 +10,7 @@
  * - The ACLs are listed again for new connections, and for as long as an open connection depends on them.
  */
 import type { RefusedClient } from '../../api/capabilities.js';
-import type { ListenerSettings } from '../../config/listener-settings.js';
+import type { KafkaProxySettings } from '../../config/kafka-proxy-settings.js';
 import { Cluster } from '../../connectors/kafka/client/cluster.js';
 import { KAFKA_ERRORS } from '../../connectors/kafka/protocol/error-codes.js';
 import { hasAcls, rightsKindOf } from '../../connectors/kafka/rights-kind.js';
@@ -47,7 +47,7 @@ type Listing =
 const OWN_LOGIN = 'Let the client log in with SASL, or give its certificate a login in kafka.logins_file';
 
 export class RightsGuard {
-  readonly #settings: ListenerSettings;
+  readonly #settings: KafkaProxySettings;
   readonly #clock: Clock;
   readonly #cluster: Cluster;
   readonly #requiresCertificates: boolean;
@@ -63,7 +63,7 @@ export class RightsGuard {
   #pending: Promise<Listing> | undefined;
   #isRechecking = false;
 
-  constructor(settings: ListenerSettings, clock: Clock, onFault: (fault: unknown) => void) {
+  constructor(settings: KafkaProxySettings, clock: Clock, onFault: (fault: unknown) => void) {
     this.#settings = settings;
     this.#clock = clock;
     this.#cluster = new Cluster('of the listener', settings.broker);

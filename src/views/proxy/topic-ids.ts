@@ -10,7 +10,7 @@ import { requestAfter, type Request } from './request.js';
 
 export type TopicMetadata = ValueOf<typeof METADATA.reply>['topics'][number];
 
-/** Sends a Metadata request of the listener's own, which creates no topic, and returns the reply's topics. */
+/** Sends a Metadata request of the proxy's own, which creates no topic, and returns the reply's topics. */
 export type RequestTopics = (
   topics: Writable<ValueOf<typeof METADATA.request>['topics']>,
   version: number,

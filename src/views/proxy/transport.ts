@@ -8,7 +8,7 @@ import { CertifiedNames } from '../../config/certified-names.js';
 import { FollowedFiles } from '../../config/followed-files.js';
 import { followedTls } from '../../config/followed-tls.js';
 import { Handshakes, type OnHandshakeFault, peerCertificateOf } from '../../config/handshakes.js';
-import type { ListenerSettings } from '../../config/listener-settings.js';
+import type { KafkaProxySettings } from '../../config/kafka-proxy-settings.js';
 import type { Renewals } from '../../config/renewals.js';
 import { readServerTlsFiles } from '../../config/server-certificate.js';
 import { subjectOf } from '../../config/subject.js';
@@ -64,7 +64,7 @@ export function reset(socket: Socket): void {
  * - With `kafka.fetch_once`, consumers of views send only small requests over their own broker connections.
  * - Without TLS, reading a small reply on the main thread is cheaper than getting it from a socket thread.
  */
-export function createConnector({ broker, fetch_once }: ListenerSettings): Dial {
+export function createConnector({ broker, fetch_once }: KafkaProxySettings): Dial {
   const files = broker.tls && followedTls('kafka.broker', broker.tls);
   const optionsOf = onceForEach(({ ca }: SecureContextOptions) =>
     onceForEach(({ cert, key }: SecureContextOptions): SecureContextOptions => ({
@@ -83,7 +83,11 @@ export function createConnector({ broker, fetch_once }: ListenerSettings): Dial 
   };
 }
 
-export function createAcceptor(settings: ListenerSettings, onFault: OnHandshakeFault, watch?: CertificateWatch): Greet {
+export function createAcceptor(
+  settings: KafkaProxySettings,
+  onFault: OnHandshakeFault,
+  watch?: CertificateWatch,
+): Greet {
   const { tls, serverNames, transfer_timeout } = settings;
   if (tls === undefined) return (socket, onReady) => onReady(socket, {});
   // Disable session tickets if server names or client certificates are used. Node reports no server name for a resumed

@@ -1,6 +1,6 @@
 /** Connects one client's relay to its broker, and logs in there if `kafka.logins_file` says so. */
 import { addressText, type BrokerAddress } from '../../config/broker-url.js';
-import type { ListenerSettings } from '../../config/listener-settings.js';
+import type { KafkaProxySettings } from '../../config/kafka-proxy-settings.js';
 import type { Clock } from '../../core/clock.js';
 import { BROKER_CONNECT_MS_MAX } from '../../core/limits/broker-limits.js';
 import { LOGIN_APIS } from '../../connectors/kafka/protocol/apis.js';
@@ -17,7 +17,7 @@ import type { Dial } from './transport.js';
 import type { UserConnections } from './user-connections.js';
 
 export interface UpstreamContext {
-  readonly settings: ListenerSettings;
+  readonly settings: KafkaProxySettings;
   readonly clock: Clock;
   readonly replies: MessageMemory;
   readonly dial: Dial;

@@ -3,12 +3,12 @@
  * its IP address, so that connections which never log in are limited too.
  */
 import type { Reader } from '../../server/audit/read.js';
-import type { ListenerSettings } from '../../config/listener-settings.js';
+import type { KafkaProxySettings } from '../../config/kafka-proxy-settings.js';
 import type { Clock } from '../../core/clock.js';
 
 type Holder = Pick<Reader, 'caller' | 'address'>;
 
-type Limits = Pick<ListenerSettings, 'connections_max' | 'user_connections_max'>;
+type Limits = Pick<KafkaProxySettings, 'connections_max' | 'user_connections_max'>;
 
 /** How many users or addresses `largest` names. Enough to tell one greedy user from general overload. */
 const HOLDERS_NAMED_MAX = 3;

@@ -1,5 +1,5 @@
 /**
- * Remembers how this replica's Kafka listener reads each topic that it filters: once with its own login, or through the
+ * Remembers how this replica's Kafka proxy reads each topic that it filters: once with its own login, or through the
  * connections of its clients (docs/guides/kafka-listener.md "Fetching once"). The status and `winnow kafka check` show
  * it.
  *

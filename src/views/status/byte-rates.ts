@@ -10,7 +10,7 @@
  * - Each connection has at most one unpaid reply. The debt is the view's, and outlasts the connection.
  */
 import type { Clock } from '../../core/clock.js';
-import { LISTENER_GROUPS_KEPT } from '../../core/limits/fetch-limits.js';
+import { PROXY_GROUPS_KEPT } from '../../core/limits/fetch-limits.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
 
 /** A producer's default batch. A smaller reply would cost as much to fetch and filter. */
@@ -87,7 +87,7 @@ export class RateAccount {
 
 export class ByteRates {
   readonly #clock: Clock;
-  readonly #accounts = new RecentlyUsed<RateAccount>(LISTENER_GROUPS_KEPT, Infinity);
+  readonly #accounts = new RecentlyUsed<RateAccount>(PROXY_GROUPS_KEPT, Infinity);
 
   constructor(clock: Clock) {
     this.#clock = clock;

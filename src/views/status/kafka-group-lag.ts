@@ -1,9 +1,9 @@
 /**
  * The Kafka half of a lag measurement: it reads the commits and members of Kafka groups from the cluster behind the
- * listener (docs/contract/catalog.md §8). One instance serves one list or scrape, and caches the broker's answers.
+ * proxy (docs/contract/catalog.md §8). One instance serves one list or scrape, and caches the broker's answers.
  */
 import type { Membership, ViewFigures, ViewReader } from '../../api/group-status.js';
-import type { ListenerSettings } from '../../config/listener-settings.js';
+import type { KafkaProxySettings } from '../../config/kafka-proxy-settings.js';
 import type { Cluster } from '../../connectors/kafka/client/cluster.js';
 import { KafkaOffsetLookup, type TopicReaders } from '../../connectors/kafka/client/offset-lookup.js';
 import type { Commits } from '../../connectors/kafka/client/requests.js';
@@ -11,14 +11,14 @@ import type { Range } from '../../connectors/remote/remote-log.js';
 import { asRefusal, Refusal, refuse } from '../../core/error-codes.js';
 import type { Progress } from '../../server/catalog/catalog.js';
 import type { StoredView } from '../../server/catalog/views/view.js';
-import { type KafkaLag, type Measurable, refuseWithoutListener } from '../../server/status/group-lag.js';
+import { type KafkaLag, type Measurable, refuseWithoutProxy } from '../../server/status/group-lag.js';
 import { knownRanges, type KnownRanges } from '../../server/status/known-ranges.js';
 import { problemFor, totalsOf } from '../../server/status/lag-figures.js';
 import { readCommits, type Starts } from '../positions/read.js';
 import { committedFigures, findOvertaken, furtherSide, membershipOf, unreadRange } from './kafka-lag.js';
 
 export interface KafkaLagOptions {
-  readonly kafka: { readonly cluster: Cluster; readonly settings: ListenerSettings };
+  readonly kafka: { readonly cluster: Cluster; readonly settings: KafkaProxySettings };
   readonly starts: Starts;
   readonly disconnected: AbortSignal;
   /** Looks up which groups read views. By default the measurement creates its own lookup. */
@@ -29,7 +29,7 @@ export interface KafkaLagOptions {
 type KafkaReader = Pick<ViewReader, 'group' | 'partitions'>;
 
 /** What a measurement reads from the cluster behind the Kafka proxy. */
-interface Listener {
+interface ProxyLookups {
   readonly lookup: KafkaOffsetLookup;
   readonly rangesOf: KnownRanges;
 }
@@ -38,14 +38,14 @@ const NONE: ReadonlyMap<number, number> = new Map();
 
 export class KafkaGroupLag implements KafkaLag {
   readonly #options: KafkaLagOptions;
-  #listener: Listener | undefined;
+  #proxy: ProxyLookups | undefined;
 
   constructor(options: KafkaLagOptions) {
     this.#options = options;
   }
 
   async measureReaders(view: StoredView): Promise<Pick<ViewFigures, 'groups' | 'groups_problem'>> {
-    const listener = this.#listenerOf(view.stream);
+    const proxy = this.#proxyOf(view.stream);
     const lookup = this.#groupsOf(view.stream);
     const [readers, running] = await Promise.all([lookup.readers(), lookup.assignments()]);
     const [{ starts }, { stream, name, topic }] = [this.#options, view];
@@ -58,7 +58,7 @@ export class KafkaGroupLag implements KafkaLag {
     for (const group of names) {
       const [commits, baseCommits] = [onView.get(group) ?? NONE, onBase.get(group)!];
       if (commits.size === 0 && !assigned?.has(group)) continue;
-      const figures = await baseFigures(listener, view, commits).catch((thrown: unknown) => ({
+      const figures = await baseFigures(proxy, view, commits).catch((thrown: unknown) => ({
         ...problemFor(thrown),
         partitions: [],
       }));
@@ -74,7 +74,7 @@ export class KafkaGroupLag implements KafkaLag {
 
   /** Like Kafka's own tools, this counts up to the high watermark: the broker doesn't know a group's isolation. */
   async loadTopic({ group: { stream, topic, group }, revision }: Progress): Promise<Measurable> {
-    const { lookup, rangesOf } = this.#listenerOf(stream);
+    const { lookup, rangesOf } = this.#proxyOf(stream);
     const read = await lookup.fetchCommits(group, topic);
     const commits = (await readCommits(this.#options.starts, { stream, topic }, [[group, read]])).get(group)!;
     const { partitions } = await rangesOf({ stream, topic, isCommitted: false }, commits);
@@ -94,7 +94,7 @@ export class KafkaGroupLag implements KafkaLag {
     const unread = new Map<string, Range[]>();
     for (const { group, partitions } of readers) {
       if (partitions.every(({ lag }) => lag === undefined)) continue;
-      const { rangesOf } = this.#listenerOf(stream);
+      const { rangesOf } = this.#proxyOf(stream);
       const whole = await rangesOf({ stream, topic, isCommitted: false }, new Map()).catch(asRefusal);
       if (whole instanceof Refusal) break;
       const ranges = partitions.map((one) => unreadRange(one, whole.partitions[one.partition_id]));
@@ -120,20 +120,20 @@ export class KafkaGroupLag implements KafkaLag {
   }
 
   #groupsOf(stream: string): KafkaOffsetLookup {
-    return this.#options.kafkaGroups ?? this.#listenerOf(stream).lookup;
+    return this.#options.kafkaGroups ?? this.#proxyOf(stream).lookup;
   }
 
-  #listenerOf(stream: string): Listener {
+  #proxyOf(stream: string): ProxyLookups {
     const { kafka, disconnected } = this.#options;
-    if (kafka.settings.stream !== stream) refuseWithoutListener();
-    const lookup = this.#listener?.lookup ?? new KafkaOffsetLookup(kafka.cluster, disconnected);
-    return (this.#listener ??= { lookup, rangesOf: knownRanges(lookup) });
+    if (kafka.settings.stream !== stream) refuseWithoutProxy();
+    const lookup = this.#proxy?.lookup ?? new KafkaOffsetLookup(kafka.cluster, disconnected);
+    return (this.#proxy ??= { lookup, rangesOf: knownRanges(lookup) });
   }
 }
 
 /** Measures a group's lag on a view. The group commits under the view's name, with offsets of the source topic. */
 async function baseFigures(
-  { rangesOf }: Listener,
+  { rangesOf }: ProxyLookups,
   view: StoredView,
   commits: Commits,
 ): Promise<Omit<ViewReader, 'group'>> {

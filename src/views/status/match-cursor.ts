@@ -23,9 +23,9 @@ export interface FirstMatch {
   readonly hasLeftOut: boolean;
 }
 
-/** Judges records as the Kafka listener does for one view or group. */
+/** Judges records as the Kafka proxy does for one view or group. */
 export interface MatchFinder {
-  /** Judges `stored` from the offset `from` on. `skips` are the faults that the listener may drop. */
+  /** Judges `stored` from the offset `from` on. `skips` are the faults that the proxy may drop. */
   firstMatch(
     stored: LogChunk,
     partition: number,

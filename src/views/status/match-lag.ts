@@ -194,7 +194,7 @@ export class MatchLag {
     const saved = (view && this.#entries.get(view)) ?? toResolvedEntry(key, await catalog.policy(key, generation), '');
     if (view !== undefined) this.#entries.set(view, saved);
     const entry = view?.private ? markAsPrivate(saved) : saved;
-    const skips = hasFaults ? (await catalog.progress.listenerStops(key)).skips : undefined;
+    const skips = hasFaults ? (await catalog.progress.proxyStops(key)).skips : undefined;
     const version = JSON.stringify([key, topic, versionOf(entry)]);
     const finder = this.#finders.get(version) ?? (await this.#options.finderOf(entry, topic));
     this.#finders.set(version, finder, 0);

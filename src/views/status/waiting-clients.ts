@@ -1,4 +1,4 @@
-/** Remembers which clients of this replica's Kafka listener wait for which topics, all for the same reason. */
+/** Remembers which clients of this replica's Kafka proxy wait for which topics, all for the same reason. */
 import type { Clock } from '../../core/clock.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
 

@@ -36,7 +36,7 @@ export interface Feature extends Verdict {
 
 export interface ClusterFeatures {
   readonly features: readonly Feature[];
-  /** Present if the broker reports a right that it then refuses. The listener believes those reports. */
+  /** Present if the broker reports a right that it then refuses. The proxy believes those reports. */
   readonly warning?: string;
 }
 

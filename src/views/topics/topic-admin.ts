@@ -1,5 +1,5 @@
 /**
- * Reads and changes topics on the broker behind the listener, with Winnow's own login. The rules for a view's topic are
+ * Reads and changes topics on the broker behind the proxy, with Winnow's own login. The rules for a view's topic are
  * in `empty-topic.ts`. Every method refuses with `unavailable` if the cluster can't be reached.
  */
 import { setMaxListeners } from 'node:events';

@@ -85,7 +85,7 @@ it("doesn't take another cluster's empty topic for a search without a match", as
   expect(advised).toMatchObject({ code: 0, out: '{"a":1}\n' });
 });
 
-it("leads the listener's clients to all brokers", async () => {
+it("leads the proxy's clients to all brokers", async () => {
   const { catalog, remove } = await newCatalog();
   onTestFinished(() => stopServices().then(remove));
   const { kafkaAddress } = await serviceWith({ ...broker.env, WINNOW_KAFKA_BROKER: `${url}?${option}` }, { catalog });

@@ -10,7 +10,7 @@ import { KAFKA_PASSWORD, KAFKA_USER } from '../../support/kafka/kafka-broker-sec
 import { newFolder, removeFolders } from '../../support/scan/column-store.js';
 import { TEST_SETTINGS } from '../../support/test-settings.js';
 import { UiProcess } from '../../support/console/ui-process.js';
-import { eventually, FILTER, isWanted, Scene, type Topic } from '../listener/scene.js';
+import { eventually, FILTER, isWanted, Scene, type Topic } from '../proxy/scene.js';
 
 let scene: Scene;
 let topic: Topic;
@@ -37,7 +37,7 @@ function started(input: string, XDG_STATE_HOME = newFolder()): Promise<UiProcess
   return ui.ready();
 }
 
-function listenerOf(ui: UiProcess): Promise<string> {
+function proxyOf(ui: UiProcess): Promise<string> {
   return eventually(() => /read views at (\S+)\. /.exec(ui.error)![1]!);
 }
 
@@ -72,7 +72,7 @@ it('makes a view that kcat reads from two commands at once, and then from the se
 
   await one.winnow.view('alarms').create(topic.name, FILTER);
   for (const ui of [one, whole]) {
-    expect(await kcat(await listenerOf(ui), 'alarms')).toEqual(alarms);
+    expect(await kcat(await proxyOf(ui), 'alarms')).toEqual(alarms);
     expect(await ui.winnow.view('alarms').status()).toMatchObject({ problems: [] });
   }
   expect([await whole.stop(), await one.stop()]).toEqual([0, 0]);
@@ -99,7 +99,7 @@ it('repeats the variable that names its broker in the command that it advises', 
 it('lends its login to no Kafka client, and prints no password', async () => {
   const ui = await started(secureUrl(KAFKA_PASSWORD));
   expect(await topicsOf(ui)).toContain(topic.name);
-  const address = await listenerOf(ui);
+  const address = await proxyOf(ui);
   await expect(kcat(address, topic.name, '-m', '2')).rejects.toThrow('Failed to query metadata');
   const login = [
     'security.protocol=sasl_plaintext',
@@ -111,7 +111,7 @@ it('lends its login to no Kafka client, and prints no password', async () => {
   expect(ui.error).toContain(`WINNOW_KAFKA_BROKER='kafkas://${KAFKA_USER}:***@`);
 });
 
-it('runs no listener with a client certificate, and says why', async () => {
+it('runs no proxy with a client certificate, and says why', async () => {
   const { WINNOW_KAFKA_TLS_CERT: cert, WINNOW_KAFKA_TLS_KEY: key } = scene.certificate().settings;
   const ui = await started(`${secureUrl(KAFKA_PASSWORD)}&cert=${cert}&key=${key}`);
   expect(await topicsOf(ui)).toContain(topic.name);

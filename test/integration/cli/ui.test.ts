@@ -293,7 +293,7 @@ it('names a busy port in one line', async () => {
   expect(readdirSync(second.temporary)).toEqual([]);
 });
 
-it('opens the listener at --listener-port, and takes no other if that is busy', async () => {
+it('opens the proxy at --listener-port, and takes no other if that is busy', async () => {
   const broker = await AdminBroker.start();
   onTestFinished(() => broker.stop());
   broker.add('orders');

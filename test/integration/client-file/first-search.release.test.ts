@@ -7,7 +7,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { winnow } from '../../support/command.js';
 import { KAFKA_PASSWORD, KAFKA_USER } from '../../support/kafka/kafka-broker-security.js';
 import { writeKafkaTools } from '../../support/kafka/kafka-broker-tools.js';
-import { Scene, type Topic } from '../listener/scene.js';
+import { Scene, type Topic } from '../proxy/scene.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'winnow-first-search-'));
 const run = (command: string): string => execSync(command, { cwd: folder, stdio: 'pipe', encoding: 'utf8' });

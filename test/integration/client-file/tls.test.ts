@@ -147,7 +147,7 @@ it("checks the host's name unless the file says not to, and always the issuer", 
   await expect(visit([...OWN, off])).rejects.toMatchObject({ code: 'SELF_SIGNED_CERT_IN_CHAIN' });
 });
 
-it("gives the listener's connections the stores and the rules", async () => {
+it("gives the proxy's connections the stores and the rules", async () => {
   read(['ssl.truststore.location=ca.jks', ...OWN, 'ssl.enabled.protocols=TLSv1.2']);
   const toml = 'brokers.prod = "file:client.properties"\nkafka.listen = "127.0.0.1:9192"\nkafka.broker = "prod"';
   const { kafka } = configFrom(givenIn(toml, {}, join(folder, 'winnow.toml')));

@@ -15,7 +15,7 @@ export interface Client extends Install {
   readonly groupPrefix?: string;
   /** True if it ends when it can't reach any broker. The others read on after a restart of Winnow. */
   readonly endsInOutage?: boolean;
-  /** True if the listener sends it gzip in place of the other codecs. */
+  /** True if the proxy sends it gzip in place of the other codecs. */
   readonly getsGzip?: boolean;
   /** True if it gets LZ4 in place of gzip and zstd, unless that is too large. */
   readonly getsLz4?: boolean;

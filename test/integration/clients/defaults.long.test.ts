@@ -5,7 +5,7 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { cel } from '../../../src/client/client.js';
-import { eventually, Scene, type Topic } from '../listener/scene.js';
+import { eventually, Scene, type Topic } from '../proxy/scene.js';
 import { type Client, CLIENTS, GROUPLESS, STREAMS, USUAL_HEARTBEAT } from './clients.js';
 import { linesOf, Reader } from './reader.js';
 import { waitsAtBroker } from './yardstick.js';
@@ -123,7 +123,7 @@ async function expectAllMatches(client: Client): Promise<void> {
   }
 }
 
-/** Adds up the listener's series that begin with `prefix`. */
+/** Adds up the proxy's series that begin with `prefix`. */
 async function metric(prefix: string): Promise<number> {
   const lines = (await (await fetch(`${scene.httpAddress}/metrics`)).text()).split('\n');
   const series = lines.filter((line) => line.startsWith(`winnow_kafka_${prefix}`));
@@ -171,7 +171,7 @@ describe('with default settings', { timeout: 240_000 }, () => {
 
   describe('after a restart of Winnow', () => {
     beforeAll(async () => {
-      await scene.killListener();
+      await scene.killProxy();
       await write(NEWS);
       for (const { reader, group } of ENDING.flatMap((client) => readings.get(client)!)) {
         await eventually(() => expect(reader.hasEnded, `the reader of ${group} has ended`).toBe(true));

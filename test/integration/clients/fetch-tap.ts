@@ -2,7 +2,7 @@
 import { readFetchReply, readFetchRequest } from '../../../src/views/proxy/fetch-messages.js';
 import { readRequest, replyBody, type Request } from '../../../src/views/proxy/request.js';
 import { onMessages } from '../../views/proxy/relay/stage.js';
-import type { Tap } from '../listener/balancer.js';
+import type { Tap } from '../proxy/balancer.js';
 
 /** One partition of a reply. */
 export interface TappedFetch {

@@ -66,7 +66,7 @@ export function go(library: string): Install {
   return { download: GO, command: () => [GO_PROGRAM, library] };
 }
 
-/** The other tests of the listener install these libraries. */
+/** The other tests of the proxy install these libraries. */
 export function node(library: string): Install {
   // kafkajs sets negative timeouts. Newer Nodes warn of that, and a reader's warnings count as errors.
   const quietly = '--disable-warning=TimeoutNegativeWarning';

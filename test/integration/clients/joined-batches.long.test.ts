@@ -1,7 +1,7 @@
 /**
  * Every client reads joined batches (docs/contract/kafka-progress.md "Compression"). The base has a partition for each
  * codec, and all have the same history: two transactions, another leader, and then LogAppendTime. Kafka's own client
- * reads it at the broker as the control. Each reader has its own view, so a tap in front of the listener can tell what
+ * reads it at the broker as the control. Each reader has its own view, so a tap in front of the proxy can tell what
  * it was sent.
  */
 import { readFileSync } from 'node:fs';
@@ -11,8 +11,8 @@ import { CODEC_BITS, LOG_APPEND_TIME_BIT } from '../../../src/engine/segment/kaf
 import { LIBRARIES } from '../../support/consumers/driver.js';
 import type { ConsumedRecord } from '../../support/consumers/protocol.js';
 import { readBatches, type SeenBatch } from '../../support/kafka/kafkajs-batches.js';
-import { startBalancer } from '../listener/balancer.js';
-import { eventually, isWanted, Scene, type Topic } from '../listener/scene.js';
+import { startBalancer } from '../proxy/balancer.js';
+import { eventually, isWanted, Scene, type Topic } from '../proxy/scene.js';
 import { type Client, DECODERS, USUAL_HEARTBEAT } from './clients.js';
 import { tapFetches, type TappedFetch } from './fetch-tap.js';
 import { linesOf, Reader } from './reader.js';
@@ -20,7 +20,7 @@ import { linesOf, Reader } from './reader.js';
 /** By partition. Kafka numbers them from 1 on. */
 const CODECS = ['gzip', 'snappy', 'lz4', 'zstd'];
 const [GZIP, SNAPPY, LZ4] = [1, 2, 3];
-const LISTENER_HOST = '127.0.0.2';
+const PROXY_HOST = '127.0.0.2';
 
 const SPARSE = '.x..x...'.repeat(12);
 const LARGE = { padding: 3000 };
@@ -37,9 +37,9 @@ let stored: SeenBatch[][];
 
 beforeAll(async () => {
   scene = await Scene.start({ brokers: 2, settings: [USUAL_HEARTBEAT] });
-  const listen = `${LISTENER_HOST}:${scene.ports[0]}`;
+  const listen = `${PROXY_HOST}:${scene.ports[0]}`;
   await scene.listen({ WINNOW_KAFKA_LISTEN: listen, WINNOW_KAFKA_ADVERTISED_HOST: '127.0.0.1' });
-  stopTap = await startBalancer(scene.ports, [LISTENER_HOST], tapFetches(fetches));
+  stopTap = await startBalancer(scene.ports, [PROXY_HOST], tapFetches(fetches));
   // The jump from the records' own times to the broker's would begin a second segment.
   base = await scene.topic(CODECS.length, { 'segment.ms': Number.MAX_SAFE_INTEGER });
   await lead([2, 1]);

@@ -8,7 +8,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { cel } from '../../../src/client/client.js';
 import { confluentFolder } from '../../support/consumers/libraries.js';
 import { sharedBroker } from '../../support/kafka/shared-broker.js';
-import { Scene, type Topic } from '../listener/scene.js';
+import { Scene, type Topic } from '../proxy/scene.js';
 
 const PROGRAM = 'test/integration/clients/programs/position.py';
 const PROGRAM_MS_MAX = 50_000;

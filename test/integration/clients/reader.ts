@@ -18,7 +18,7 @@ import { createInterface } from 'node:readline';
 import { expect } from 'vitest';
 import type { ConsumedRecord } from '../../support/consumers/protocol.js';
 import { endingWithUs } from '../../support/installed.js';
-import { eventually } from '../listener/scene.js';
+import { eventually } from '../proxy/scene.js';
 import type { Client, Mechanism } from './clients.js';
 
 const RECORD = /^\S+ \d+ \d+ /;

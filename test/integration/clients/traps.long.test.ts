@@ -16,7 +16,7 @@ import { KAFKA_VERSION, startKafkaBroker, testedKafkaVersions } from '../../supp
 import { fetchesOnce } from '../../support/kafka/fetch-mode.js';
 import { KafkaClient } from '../../support/kafka/kafka-broker-client.js';
 import { KAFKA_PASSWORD, KAFKA_USER } from '../../support/kafka/kafka-broker-security.js';
-import { eventually, isWanted, type Log, Scene, type Topic } from '../listener/scene.js';
+import { eventually, isWanted, type Log, Scene, type Topic } from '../proxy/scene.js';
 import {
   type Client,
   FRANZ,

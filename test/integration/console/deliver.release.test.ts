@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { sharedBroker } from '../../support/kafka/shared-broker.js';
-import { Scene, type Topic } from '../listener/scene.js';
+import { Scene, type Topic } from '../proxy/scene.js';
 import { expectBrief, expectSoon, pressAdvanced, Tabs } from './stage.js';
 
 const run = promisify(execFile);

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { expect, it, onTestFinished } from 'vitest';
 import { Winnow } from '../../../src/client/client.js';
-import { eventually } from '../listener/scene.js';
+import { eventually } from '../proxy/scene.js';
 import { expectAccessible, shoot, Tabs } from './stage.js';
 
 const tabs = new Tabs();

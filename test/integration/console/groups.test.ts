@@ -247,7 +247,7 @@ releaseTest('shows a hundred of thousands of groups, and why the views are missi
   const { info } = await owner().me();
   const page = await open('topics', {});
   await page.route('**/v1/groups?*', (route) => route.fulfill({ json: { groups } }));
-  // The service has no listener, so it refuses the list that this makes the page ask for.
+  // The service has no proxy, so it refuses the list that this makes the page ask for.
   await page.route('**/v1/me', (route) => route.fulfill({ json: { ...info, kafka: { stream: 'kafka' } } }));
   await page.getByRole('link', { name: 'Advanced' }).click();
   await page.reload();

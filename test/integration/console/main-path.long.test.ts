@@ -4,7 +4,7 @@ import type { Locator } from 'playwright-core';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { MockRegistry } from '../../support/mock-registry.js';
 import { releaseTest } from '../../support/release-test.js';
-import { Scene } from '../listener/scene.js';
+import { Scene } from '../proxy/scene.js';
 import { expectAccessible, expectBrief, expectSoon, retype, shoot, Tabs } from './stage.js';
 
 const TIMEOUT_MS = 300_000;

@@ -7,7 +7,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { parse } from 'yaml';
 import { freePorts } from '../../support/free-ports.js';
 import { sharedBroker } from '../../support/kafka/shared-broker.js';
-import { eventually, Scene } from '../listener/scene.js';
+import { eventually, Scene } from '../proxy/scene.js';
 
 const manual = readFileSync('docs/operating/lag.md', 'utf8');
 const { query } = parse(/```yaml file=scaled-object.yaml\n(.*?)```/s.exec(manual)![1]!).spec.triggers[0].metadata;
@@ -79,6 +79,6 @@ it('is 0 once kcat has read every match, rises for a match while it is stopped, 
   await expectValues(scaling, [0]);
 
   isIdleRunning = false;
-  await Promise.all([idle.stop(), scene.killListener()]);
+  await Promise.all([idle.stop(), scene.killProxy()]);
   await expectValues(scaling, []);
 }, 300_000);

@@ -90,7 +90,7 @@ async function expectSameInPod(host: Host, text: string): Promise<Variables> {
 
 /** Writes the files that a configuration names, which a user would mount. */
 function writeFiles(host: Host, text: string): void {
-  const { cert, key } = makeIdentity(host.root, 'listener', 2, ['winnow.example', '*.winnow.example']);
+  const { cert, key } = makeIdentity(host.root, 'proxy', 2, ['winnow.example', '*.winnow.example']);
   const contents: Variables = {
     '.pem': readFileSync(cert, 'utf8'),
     '.key': readFileSync(key, 'utf8'),

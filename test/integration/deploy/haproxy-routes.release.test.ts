@@ -22,7 +22,7 @@ const NODES = [0, 1, 2, 3, 4, 5];
 interface Ports {
   readonly http: number;
   readonly listener: number;
-  /** The listener's, and then one for each broker. */
+  /** The proxy's, and then one for each broker. */
   readonly all: readonly number[];
 }
 
@@ -93,7 +93,7 @@ interface Replica {
 
 async function startReplicas({ http, all }: Ports, hasNames: boolean): Promise<Replica[]> {
   const replicas = REPLICA_HOSTS.map((): Replica => ({ status: 200 }));
-  const pem = readFileSync(makeIdentity(new Host().root, 'listener').both);
+  const pem = readFileSync(makeIdentity(new Host().root, 'proxy').both);
   const listen = async (server: Server, port: number, host: string): Promise<void> => {
     onTestFinished(() => void server.close());
     await once(server.listen(port, host), 'listening');

@@ -235,7 +235,7 @@ it('gives every release valid names of its own, and keeps those that were valid'
   expect(new Set(ids).size).toBe(ids.length);
 });
 
-it('forwards each port of the listener under its own number, apart from the HTTP port', async () => {
+it('forwards each port of the proxy under its own number, apart from the HTTP port', async () => {
   const objects = await render({ listener: { brokerPorts: { 0: 9192 } } });
   const { metadata, spec } = podOf(objects);
   const forwarded = (name: string): number[][] => {
@@ -265,7 +265,7 @@ it.each([
 it('renders server names and private bases that the service accepts', async () => {
   const host = new Host();
   await host.makeKeys();
-  const { cert, key } = makeIdentity(host.root, 'listener', 2, ['*.winnow.example']);
+  const { cert, key } = makeIdentity(host.root, 'proxy', 2, ['*.winnow.example']);
   const objects = await render({
     ...TLS_VALUES,
     settings: { kafka: { broker: null, tls_cert: cert, tls_key: key, private_bases: ['orders', 'logs-*'] } },
@@ -281,7 +281,7 @@ it('renders server names and private bases that the service accepts', async () =
     expect(effective).toContain(text);
 });
 
-it("gives the listener's Service the page's annotation for AWS's load balancer", async () => {
+it("gives the proxy's Service the page's annotation for AWS's load balancer", async () => {
   const values = parse(blockWith('aws-load-balancer'));
   const { metadata } = find(await render(values), 'Service', 'winnow-kafka');
   expect(metadata.annotations).toEqual(values.listener.serviceAnnotations);
@@ -414,13 +414,13 @@ it('takes a list or map of secrets that has lost its last entry as empty', async
   );
 });
 
-it('leaves the listener out if there is no broker', async () => {
+it('leaves the proxy out if there is no broker', async () => {
   const objects = await render({ settings: { kafka: null }, listener: { brokerPorts: null } });
   expect(find(objects, 'Service', 'winnow-kafka')).toBeUndefined();
   expect(find(objects, 'ConfigMap').data['winnow.toml']).not.toContain('listen');
 });
 
-it('leads the listener through HAProxy to a Service for each replica, which serves before it counts as ready', async () => {
+it('leads the proxy through HAProxy to a Service for each replica, which serves before it counts as ready', async () => {
   const [plain, objects] = await Promise.all([render(), render({ ...HAPROXY, replicas: 3 })]);
   expect(JSON.stringify(plain)).not.toMatch(/haproxy|StatefulSet/i);
   const replicas = find(objects, 'StatefulSet').spec.template;

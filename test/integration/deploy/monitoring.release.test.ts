@@ -8,7 +8,7 @@ import { cel } from '../../../src/client/client.js';
 import { makeIdentity } from '../../support/certificates.js';
 import { freePorts } from '../../support/free-ports.js';
 import { sharedBroker } from '../../support/kafka/shared-broker.js';
-import { eventually, FILTER, Scene } from '../listener/scene.js';
+import { eventually, FILTER, Scene } from '../proxy/scene.js';
 
 const ALERTS = resolve('config/deploy/alerts.yaml');
 const CASES = 'test/integration/deploy/alert-cases.yaml';

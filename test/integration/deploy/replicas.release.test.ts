@@ -18,7 +18,7 @@ import { freePorts } from '../../support/free-ports.js';
 import { endingWithUs, NSS_WRAPPER } from '../../support/installed.js';
 import { FRANZ } from '../clients/clients.js';
 import { type Access, Reader } from '../clients/reader.js';
-import { eventually, Scene } from '../listener/scene.js';
+import { eventually, Scene } from '../proxy/scene.js';
 import { REPLICA_HOSTS, shippedConfig, startHaproxy } from './haproxy.js';
 import type { Variables } from './host.js';
 
@@ -86,7 +86,7 @@ function byNames(port: number): Entrance {
   const hosts = join(scene.folder, 'hosts');
   const names = [BOOTSTRAP, ...NODES.map((node) => `broker-${node}.winnow.test`)];
   writeFileSync(hosts, names.map((name) => `127.0.0.1 ${name}\n`).join(''));
-  const { cert, key } = makeIdentity(scene.folder, 'listener', 2, ['*.winnow.test']);
+  const { cert, key } = makeIdentity(scene.folder, 'proxy', 2, ['*.winnow.test']);
   return {
     config: shippedConfig('server-names.cfg'),
     settings: {

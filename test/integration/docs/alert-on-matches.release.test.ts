@@ -9,7 +9,7 @@ import { MAIN, winnow } from '../../support/command.js';
 import { freePorts } from '../../support/free-ports.js';
 import { endingWithUs, findNodeExporter, findOnPath } from '../../support/installed.js';
 import { sharedBroker } from '../../support/kafka/shared-broker.js';
-import { eventually, receivedBy, Scene, type Topic } from '../listener/scene.js';
+import { eventually, receivedBy, Scene, type Topic } from '../proxy/scene.js';
 import { Recipe } from './recipe.js';
 
 const BLOCKS = blocksUnder('docs/guides/recipes.md', "Alert on a view's matches");
@@ -131,7 +131,7 @@ it('a count that fails or is cut off gives no rate, and the next good one does',
   recipe.writeProgram('winnow', `exec "${process.execPath}" "${MAIN}" "$@"`);
   await expectRate(1);
 
-  await scene.killListener();
+  await scene.killProxy();
   await expectNoRate('exit code 2');
   await scene.listen();
 });

@@ -167,11 +167,11 @@ it.each(PAGES)('the commands in %s work as shown', { timeout: 300_000 }, async (
   const registry = uses(REGISTRY_URL) ? await startRegistry(folder) : [];
   const iggy = uses(IGGY_ADDRESS) ? await startIggy() : [];
   if (uses('duckdb')) writeDuckdb(folder);
-  const [port, listenerPort, nodePort] = await freePorts(3);
+  const [port, proxyPort, nodePort] = await freePorts(3);
   const replacements: readonly Replacement[] = [
     ['127.0.0.1:7373', `127.0.0.1:${port}`],
-    ['127.0.0.1:9192', `127.0.0.1:${listenerPort}`],
-    ['winnow serve --kafka', `WINNOW_KAFKA_LISTEN=127.0.0.1:${listenerPort} winnow serve --kafka`],
+    ['127.0.0.1:9192', `127.0.0.1:${proxyPort}`],
+    ['winnow serve --kafka', `WINNOW_KAFKA_LISTEN=127.0.0.1:${proxyPort} winnow serve --kafka`],
     ['127.0.0.1:9194', `127.0.0.1:${nodePort}`],
     ['/var/lib/winnow', folder],
     ['/var/lib/iggy', join(ROOT, 'test/fixtures/iggy/iggy-0.9.0-edge.5')],

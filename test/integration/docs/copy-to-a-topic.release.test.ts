@@ -111,11 +111,11 @@ it('committed matches arrive once with their stored bytes, also in a chosen topi
   ]);
   // The base has a tombstone, which only matters to a reader that keeps a table.
   expect(made).toMatchObject({ code: 0, error: '' });
-  const listener = (JSON.parse(made.out) as { address: string }).address;
+  const proxy = (JSON.parse(made.out) as { address: string }).address;
 
   const [worker, copy, rename] = texts
     .filter((text) => /^[\w.]+=/.test(text))
-    .map((text) => text.replace('localhost:9092', broker.address).replace('127.0.0.1:9192', listener));
+    .map((text) => text.replace('localhost:9092', broker.address).replace('127.0.0.1:9192', proxy));
   const folder = newFolder();
   writeUnder(folder, 'worker.properties', worker!);
   writeUnder(folder, 'copy.properties', copy!);

@@ -7,7 +7,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { endingWithUs } from '../../support/installed.js';
 import { JAVA_OPTIONS } from '../../support/kafka/java.js';
 import { INSTALLS } from '../clients/installs.js';
-import { eventually, FILTER, Scene } from '../listener/scene.js';
+import { eventually, FILTER, Scene } from '../proxy/scene.js';
 import { runMember } from '../tools/run-member.js';
 import { Recipe } from './recipe.js';
 
@@ -108,7 +108,7 @@ it(
     );
 
     await killMirrorMaker();
-    await primary.killListener();
+    await primary.killProxy();
     expect(await standby.official.committed('pager'), 'what MirrorMaker carries by itself').toEqual({});
     expect((await follow(failOver!)).match(/its commit/g)).toHaveLength(4);
     // MirrorMaker rounds down, so the last match that `pager` has handled may come again.

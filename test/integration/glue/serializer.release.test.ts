@@ -8,7 +8,7 @@ import { type Ended, winnow } from '../../support/command.js';
 import { freePorts } from '../../support/free-ports.js';
 import { sharedBroker } from '../../support/kafka/shared-broker.js';
 import { HASH_SECRET, hashOfText } from '../../support/rewrite/obvious-rewriter.js';
-import { eventually, Scene } from '../listener/scene.js';
+import { eventually, Scene } from '../proxy/scene.js';
 import { runGlueClient, spawnMoto } from './programs.js';
 
 const TIMEOUT_MS = 300_000;

@@ -92,7 +92,7 @@ describe.each(IGGY_VERSIONS)('on Iggy %s', (version) => {
     expect([await ui.ended, ui.error]).toEqual([2, expect.stringContaining('has no topic in stream others')]);
   });
 
-  it('ui opens the named topic, shows no other, and keeps groups without a listener', async () => {
+  it('ui opens the named topic, shows no other, and keeps groups without a proxy', async () => {
     const ui = new UiProcess([iggy.url(PATH), '--no-open']);
     onTestFinished(async () => void (await ui.stop()));
     const { url, winnow: client } = await ui.ready();
@@ -151,7 +151,7 @@ it('a stream that has the name of the broker is a stream like any other', async 
   expect(streams).toEqual(['iggy']);
 });
 
-it('config check takes a server without showing its login, but not for the listener', async () => {
+it('config check takes a server without showing its login, but not for the proxy', async () => {
   const file = join(newFolder(), 'winnow.toml');
   writeUnder(join(file, '..'), 'winnow.toml', '[brokers]\nmain = "iggy://127.0.0.1:1?token=hush"\n');
   const checked = await winnow(['config', 'check', '--config', file]);

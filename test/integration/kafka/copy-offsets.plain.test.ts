@@ -9,7 +9,7 @@ import { runHere } from '../../cli/run-here.js';
 import { serviceWith, stopServices, type TestService } from '../../support/http-service.js';
 import { sharedBroker } from '../../support/kafka/shared-broker.js';
 import { newFolder, removeFolders } from '../../support/scan/column-store.js';
-import type { Message } from '../listener/definitions.js';
+import type { Message } from '../proxy/definitions.js';
 import { Connection } from '../private-views/connection.js';
 
 const PATIENT = { timeout: 60_000, interval: 50 };
@@ -237,7 +237,7 @@ it('--strict keeps the offsets of a group that reads the view, and prints them o
   await create();
   await commit(view, [3]);
   const remove = () => command('delete', view, '--delete-topic', '--strict');
-  const onView = await startConsumer(await listenerAddress(), view);
+  const onView = await startConsumer(await proxyAddress(), view);
   expect(await remove()).toMatchObject(ended(2, `group_runs.*${group}`));
   await onView.stopAfter();
   await copy('--to-base');
@@ -245,15 +245,15 @@ it('--strict keeps the offsets of a group that reads the view, and prints them o
   expect(await remove()).toMatchObject({ code: 0, out: expect.stringContaining('0:3, 1:2.') });
 });
 
-async function listenerAddress(): Promise<string> {
+async function proxyAddress(): Promise<string> {
   return (JSON.parse((await command('show', view, '--json')).out) as { address: string }).address;
 }
 
-it("the listener refuses only the edits that remove a view's lock, and the status reports one at the broker", async () => {
+it("the proxy refuses only the edits that remove a view's lock, and the status reports one at the broker", async () => {
   await create();
-  const [listener, direct] = [new Connection(await listenerAddress()), new Connection(broker.address)];
-  onTestFinished(() => [listener, direct].forEach((one) => one.close()));
-  await listener.ask('Metadata', { Topics: [{ Name: view }] }, 8);
+  const [proxy, direct] = [new Connection(await proxyAddress()), new Connection(broker.address)];
+  onTestFinished(() => [proxy, direct].forEach((one) => one.close()));
+  await proxy.ask('Metadata', { Topics: [{ Name: view }] }, 8);
   const edit = (ResourceName: string, ...Configs: Message[]) => ({ ResourceType: 2, ResourceName, Configs });
   const [retention, lock] = [
     { Name: 'retention.ms', Value: '999999999' },
@@ -268,7 +268,7 @@ it("the listener refuses only the edits that remove a view's lock, and the statu
     ['IncrementalAlterConfigs', [{ ...lock, ConfigOperation: 1 }], POLICY_VIOLATION],
   ] as const) {
     for (const version of [0, undefined]) {
-      const { message } = await listener.ask(
+      const { message } = await proxy.ask(
         api,
         { Resources: [edit(base, retention), edit(view, ...settings)] },
         version,
@@ -286,6 +286,6 @@ it("the listener refuses only the edits that remove a view's lock, and the statu
     async () => expect(await shown()).toMatch(/topic_unlocked[^]*--add-config max.message.bytes=1/),
     PATIENT,
   );
-  await listener.ask('IncrementalAlterConfigs', { Resources: [edit(view, lock)] });
+  await proxy.ask('IncrementalAlterConfigs', { Resources: [edit(view, lock)] });
   await vi.waitFor(async () => expect(await shown()).toMatch(/^state +ok$/m), PATIENT);
 });

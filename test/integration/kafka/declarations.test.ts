@@ -10,7 +10,7 @@ import * as messages from '../../../src/connectors/kafka/protocol/messages.js';
 import { covers, readDefinitions } from '../../support/kafka/kafka-definitions.js';
 import { fuzzSeed } from '../../support/fuzz-mode.js';
 import { Seeded } from '../../support/random/seeded.js';
-import { Definition } from '../listener/definitions.js';
+import { Definition } from '../proxy/definitions.js';
 
 const DEFINITIONS = readDefinitions();
 const DECLARED = [

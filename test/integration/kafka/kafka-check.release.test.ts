@@ -115,14 +115,14 @@ it('names the advertised address, and what groups and named clients receive', as
   });
 });
 
-it("doesn't take a broker for the listener", async () => {
+it("doesn't take a broker for the proxy", async () => {
   expect(await check({}, broker.address)).toMatchObject({
     code: 1,
     problems: [expect.stringContaining("is a broker, not Winnow's listener")],
   });
 });
 
-it('says whether the listener is down, or the broker too', async () => {
+it('says whether the proxy is down, or the broker too', async () => {
   const down = expect.stringMatching(/^The listener .*ECONNREFUSED.*winnow serve/);
   expect(await check({ listen: closed })).toMatchObject({ code: 1, problems: [down] });
   expect((await check({ listen: closed, broker: `127.0.0.1:${(await freePorts(1))[0]}` })).problems).toEqual([
@@ -184,7 +184,7 @@ it('gives the command that moves a stuck group on', async () => {
   expect((await check()).problems).toEqual([]);
 });
 
-it('needs no configuration, because the service tells its listener', async () => {
+it('needs no configuration, because the service tells its proxy', async () => {
   const { code, out } = await winnow(['kafka', 'check', '--address', service.address]);
   expect([code, out]).toEqual([
     0,
@@ -226,7 +226,7 @@ async function serveAgain(catalog: string, fetchOnce: boolean) {
   const report = async () => JSON.parse(await run('kafka', 'check', '--json')) as CheckReport;
   return {
     client: new Winnow({ address }),
-    listener: (await report()).bootstrap_servers,
+    proxy: (await report()).bootstrap_servers,
     run,
     advice: async () => (await report()).warnings.filter((warning) => warning.includes('separately')),
     fetched: async (login: string): Promise<number> => {
@@ -245,7 +245,7 @@ it('advises to fetch once for views that read one base, and the broker is then s
 
   const before = await serveAgain('spared.db', false);
   for (const view of views) await before.client.view(view).create('orders', SAFE);
-  const first = await Promise.all(views.map((view) => consume(before.listener, `before-${view}`, view)));
+  const first = await Promise.all(views.map((view) => consume(before.proxy, `before-${view}`, view)));
   await write();
   await vi.waitFor(() => expect(first).toEqual(views.map(() => ['0'])), 30_000);
   expect(await before.advice()).toEqual([
@@ -255,7 +255,7 @@ it('advises to fetch once for views that read one base, and the broker is then s
   expect([await before.fetched('own'), batchBytes > 0]).toEqual([0, true]);
 
   const after = await serveAgain('spared.db', true);
-  const second = await Promise.all(views.map((view) => consume(after.listener, `after-${view}`, view)));
+  const second = await Promise.all(views.map((view) => consume(after.proxy, `after-${view}`, view)));
   await vi.waitFor(() => expect(second).toEqual(views.map(() => ['0'])), 30_000);
   // A reader that starts costs the broker one batch more, so it takes a few to make up for that.
   for (let count = 0; count < 3; count++) await write();

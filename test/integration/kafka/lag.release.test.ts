@@ -1,4 +1,4 @@
-/** The lag of listener groups, views and wide topics, from a real broker (docs/contract/catalog.md §8). */
+/** The lag of proxy groups, views and wide topics, from a real broker (docs/contract/catalog.md §8). */
 import kafkajs from 'kafkajs';
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
 import type { Catalog } from '../../../src/server/catalog/catalog.js';
@@ -11,7 +11,7 @@ import { newCatalog } from '../../support/catalog/catalog.js';
 import { ask, serviceWith, stat, stopServices, type TestService } from '../../support/http-service.js';
 import { type KafkaBroker, startKafkaBroker } from '../../support/kafka/kafka-broker.js';
 import { RawWriter } from '../../support/kafka/raw-writer.js';
-import { Definition } from '../listener/definitions.js';
+import { Definition } from '../proxy/definitions.js';
 
 const FILTER = cel`n % 2 == 0`;
 let broker: KafkaBroker;
@@ -141,7 +141,7 @@ function countRequests(text = ''): (name: ApiName) => number {
     calls.filter(([, { api, write }]) => api.name === name && Buffer.from(write(api.newest)).includes(text)).length;
 }
 
-describe('a group of the listener', () => {
+describe('a group of the proxy', () => {
   it.each([undefined, 'ConsumerGroupHeartbeat', 'StreamsGroupHeartbeat'] as const)(
     "has its lag from Kafka's commits (%s)",
     async (api) => {

@@ -13,7 +13,7 @@ import { winnow } from '../../support/command.js';
 import { KAFKA_PASSWORD, KAFKA_USER } from '../../support/kafka/kafka-broker-security.js';
 import { freePorts } from '../../support/free-ports.js';
 import { ISSUER, TokenServer } from '../../support/kafka/token-server.js';
-import { eventually, Scene, type Topic } from '../listener/scene.js';
+import { eventually, Scene, type Topic } from '../proxy/scene.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'winnow-logins-'));
 const [theirs, ours, stranger] = [

@@ -112,8 +112,8 @@ describe.each([
   it('a group reads and has its lag, and a view is refused with the reason', async () => {
     const { catalog, remove } = await newCatalog();
     onTestFinished(() => stopServices().then(remove));
-    const listener = { WINNOW_KAFKA_LISTEN: '127.0.0.1:0', WINNOW_KAFKA_BROKER: address };
-    const service = await serviceWith({ ...listener, WINNOW_BROKERS_MAIN: `kafka://${address}` }, { catalog });
+    const kafka = { WINNOW_KAFKA_LISTEN: '127.0.0.1:0', WINNOW_KAFKA_BROKER: address };
+    const service = await serviceWith({ ...kafka, WINNOW_BROKERS_MAIN: `kafka://${address}` }, { catalog });
     const group = await KafkaGroup.create(service, 'protocol', 'orders');
     await group.poll(2);
     const status = await ask(service, { method: 'GET', path: '/v1/groups?group=g' });

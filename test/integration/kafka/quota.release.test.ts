@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { winnow } from '../../support/command.js';
 import { ask, serviceWith, stat, stopServices } from '../../support/http-service.js';
-import { isWanted, type Log, Scene, type Topic } from '../listener/scene.js';
+import { isWanted, type Log, Scene, type Topic } from '../proxy/scene.js';
 
 const TIMEOUT_MS = 400_000;
 const RECORDS_EACH = 100;

@@ -1,4 +1,4 @@
-/** Kafka's own library reads the batches that we write, for MessagePack replies and for the listener. */
+/** Kafka's own library reads the batches that we write, for MessagePack replies and for the proxy. */
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { afterAll, expect, it } from 'vitest';

@@ -131,7 +131,7 @@ it('saves, tests and reads the filter of a group with the schemas of its cluster
   }
 });
 
-it("selects and hides with the schemas of the listener's cluster", async () => {
+it("selects and hides with the schemas of the proxy's cluster", async () => {
   const winnow = new Winnow({ address: service.address, token: 'all' });
   await winnow.view(VIEW).create(TOPIC, { ...cel`payer == "ann"`, hide: ['payee'] });
   expect(await search({ ...placeOf('prod'), ...FILTER })).toMatchObject([{ offset: 0 }]);

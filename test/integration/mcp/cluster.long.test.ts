@@ -33,7 +33,7 @@ function addTopic(name: string, records: readonly object[]): void {
   for (const record of records) stage.broker.log(name).append([JSON.stringify(record)]);
 }
 
-describe('with the settings of a service that has a listener and a catalog', () => {
+describe('with the settings of a service that has a proxy and a catalog', () => {
   const cwd = newFolder();
   let host: Host;
   beforeAll(async () => {

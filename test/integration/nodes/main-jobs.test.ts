@@ -60,7 +60,7 @@ describe('on a real broker', () => {
     ["with each client's own fetches, and TLS", false, true],
   ])('the service serves a view, its base and a search, %s', async (_way, fetchOnce, hasTls) => {
     const folder = newFolder();
-    const identity = hasTls ? makeIdentity(folder, 'listener', 2, ['127.0.0.1']) : undefined;
+    const identity = hasTls ? makeIdentity(folder, 'proxy', 2, ['127.0.0.1']) : undefined;
     const settings = {
       ...TEST_SETTINGS,
       WINNOW_POOL_WORKERS: '1',

@@ -6,7 +6,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { testSuite } from '../../support/fuzz-mode.js';
 import { type Client, CLIENTS, type Mechanism, MECHANISMS, USUAL_HEARTBEAT } from '../clients/clients.js';
 import { linesOf, Reader } from '../clients/reader.js';
-import { eventually } from '../listener/scene.js';
+import { eventually } from '../proxy/scene.js';
 import { BASE, loginOf, PARTITIONS, Stage } from './stage.js';
 
 interface Reading extends Client {
@@ -99,7 +99,7 @@ describe.each(ROUNDS)('while Winnow logs in with $own', { timeout: TIMEOUT_MS },
 
   describe('after a restart of Winnow', () => {
     beforeAll(async () => {
-      await stage.scene.killListener();
+      await stage.scene.killProxy();
       await stage.write(...NEWS);
       await listen();
     }, TIMEOUT_MS);

@@ -6,7 +6,7 @@ import { type ApiName, APIS, headerVersions } from '../../../src/connectors/kafk
 import { MessageReader } from '../../../src/connectors/kafka/protocol/message-reader.js';
 import { RawWriter } from '../../support/kafka/raw-writer.js';
 import type { Login } from '../clients/reader.js';
-import { Definition, type Message } from '../listener/definitions.js';
+import { Definition, type Message } from '../proxy/definitions.js';
 
 export interface Reply {
   readonly bytes: Buffer;

@@ -9,7 +9,7 @@ import { MockRegistry } from '../../support/mock-registry.js';
 import type { Client } from '../clients/clients.js';
 import { INSTALLS, type Install } from '../clients/installs.js';
 import { Reader } from '../clients/reader.js';
-import { eventually } from '../listener/scene.js';
+import { eventually } from '../proxy/scene.js';
 import { loginOf, rightsToCreate, Stage } from './stage.js';
 
 const BASES = ['all-connect', 'all-spring', 'all-jsonschema'];

@@ -10,7 +10,7 @@ import { IAM_OPTIONS, IAM_REGION, iamGate, iamVariables } from '../../support/ka
 import { JAVA } from '../clients/clients.js';
 import { INSTALLS } from '../clients/installs.js';
 import { linesOf, Reader } from '../clients/reader.js';
-import { eventually } from '../listener/scene.js';
+import { eventually } from '../proxy/scene.js';
 import { BASE, type NamedTopic, rightsToCreate, Stage } from './stage.js';
 
 const SESSION_MS = 10_000;

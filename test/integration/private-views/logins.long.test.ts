@@ -14,7 +14,7 @@ import { testSize } from '../../support/fuzz-mode.js';
 import { releaseTest } from '../../support/release-test.js';
 import { JAVA } from '../clients/clients.js';
 import { linesOf, type Login, Reader } from '../clients/reader.js';
-import { eventually } from '../listener/scene.js';
+import { eventually } from '../proxy/scene.js';
 import { CLOSED, Connection, valuesIn } from './connection.js';
 import { BASE, expectRefused, fetchOf, loginOf, type NamedTopic, readAll, rightsToCreate, Stage } from './stage.js';
 

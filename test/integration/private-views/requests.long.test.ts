@@ -1,12 +1,12 @@
 /**
- * Users with different rights send every request that the listener knows, about a private view. The long suite sends the
+ * Users with different rights send every request that the proxy knows, about a private view. The long suite sends the
  * oldest and newest version of each, and the release suite all of them.
  */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type Api, APIS } from '../../../src/connectors/kafka/protocol/apis.js';
 import { testSize } from '../../support/fuzz-mode.js';
 import { covers } from '../../support/kafka/kafka-definitions.js';
-import { DEFINITIONS, type Message } from '../listener/definitions.js';
+import { DEFINITIONS, type Message } from '../proxy/definitions.js';
 import { CLOSED, type Reply, valuesIn } from './connection.js';
 import { requestsFor, type Row } from './requests.js';
 import { BASE, fetchOf, type NamedTopic, ordersIn, type Right, Stage, TOPIC_AUTHORIZATION_FAILED } from './stage.js';
@@ -61,7 +61,7 @@ beforeAll(async () => {
 afterAll(() => stage.scene.stop());
 
 function versionsOf({ name, oldest, newest }: Api): number[] {
-  // The listener hangs up on version 0, which has a test of its own below.
+  // The proxy hangs up on version 0, which has a test of its own below.
   if (name === 'SaslHandshake') return [newest];
   const { validVersions } = DEFINITIONS.get(`${name}Request`)!;
   const known = Array.from({ length: newest - oldest + 1 }, (_, at) => oldest + at);
@@ -90,7 +90,7 @@ function offsetsIn({ message }: Reply): number[] {
   return valuesIn<number>(message, /Offset$|Watermark$|^Timestamp$/).filter((offset) => offset !== -1);
 }
 
-it('the table has a row for each request that the listener knows', () => {
+it('the table has a row for each request that the proxy knows', () => {
   expect(Object.keys(requestsFor(view, 0)).sort()).toEqual(Object.keys(APIS).sort());
 });
 
@@ -144,7 +144,7 @@ describe.each(Object.values(APIS))('$name', (api) => {
   });
 });
 
-it('SaslHandshake 0, after which the listener could not follow a login, ends the connection', async () => {
+it('SaslHandshake 0, after which the proxy could not follow a login, ends the connection', async () => {
   for (const { user } of USERS) expect(await ask(user, APIS.SaslHandshake, { Mechanism: 'PLAIN' }, 0)).toBe(CLOSED);
 });
 

@@ -1,10 +1,10 @@
 /**
- * One row for each request that the listener knows, which names a topic wherever that request can. A message has the
+ * One row for each request that the proxy knows, which names a topic wherever that request can. A message has the
  * fields of all its versions, and each version takes its own.
  */
 import { randomUUID } from 'node:crypto';
 import type { ApiName } from '../../../src/connectors/kafka/protocol/apis.js';
-import type { Message } from '../listener/definitions.js';
+import type { Message } from '../proxy/definitions.js';
 import { fetchOf, type NamedTopic, TOPIC_AUTHORIZATION_FAILED } from './stage.js';
 
 /** Without `needs` or `refusal`, a request must get the errors that the broker itself gives to that user. */

@@ -6,7 +6,7 @@ import { stat } from '../../support/http-service.js';
 import { releaseTest } from '../../support/release-test.js';
 import { type Client, FRANZ, JAVA, LIBRDKAFKA, type Mechanism } from '../clients/clients.js';
 import { linesOf, Reader } from '../clients/reader.js';
-import { eventually } from '../listener/scene.js';
+import { eventually } from '../proxy/scene.js';
 import { CLOSED, type Connection, valuesIn } from './connection.js';
 import {
   BASE,
@@ -57,7 +57,7 @@ function startReader(client: Client, user: string, mechanism?: Mechanism): Reade
   return reader;
 }
 
-/** Returns a connection that has just read the view, so the listener has a yes for it, and the records. */
+/** Returns a connection that has just read the view, so the proxy has a yes for it, and the records. */
 async function afterReading(user: string): Promise<Connection> {
   const connection = await stage.connectAs(user);
   expect(await readAll(connection, eu)).toEqual(stage.values('eu'));

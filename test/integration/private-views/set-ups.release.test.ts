@@ -8,7 +8,7 @@ import { writeKafkaTools } from '../../support/kafka/kafka-broker-tools.js';
 import { JAVA } from '../clients/clients.js';
 import { linesOf, Reader } from '../clients/reader.js';
 import { Terminal } from '../docs/terminal.js';
-import { eventually } from '../listener/scene.js';
+import { eventually } from '../proxy/scene.js';
 import { BASE, expectRefused, fetchOf, loginOf, readAll, rightsToCreate, Stage } from './stage.js';
 
 interface Said {

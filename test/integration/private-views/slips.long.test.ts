@@ -16,7 +16,7 @@ import { testSize } from '../../support/fuzz-mode.js';
 import { MockRegistry } from '../../support/mock-registry.js';
 import { releaseTest } from '../../support/release-test.js';
 import { Tabs } from '../console/stage.js';
-import { eventually } from '../listener/scene.js';
+import { eventually } from '../proxy/scene.js';
 import { fetchOf, Stage } from './stage.js';
 import { type Attempt, type WayName, waysWith, type Written } from './ways.js';
 

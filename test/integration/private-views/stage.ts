@@ -15,8 +15,8 @@ import {
 } from '../../support/kafka/kafka-broker.js';
 import { type Mechanism, MECHANISMS } from '../clients/clients.js';
 import type { Login } from '../clients/reader.js';
-import type { Message } from '../listener/definitions.js';
-import { eventually, Scene } from '../listener/scene.js';
+import type { Message } from '../proxy/definitions.js';
+import { eventually, Scene } from '../proxy/scene.js';
 import { Connection, type Reply, valuesIn } from './connection.js';
 
 export const BASE = 'all-orders';
@@ -71,7 +71,7 @@ export class Stage {
     this.brokerAddress = brokerAddress;
   }
 
-  /** Starts all but the listener. Nobody has a right yet. */
+  /** Starts all but the proxy. Nobody has a right yet. */
   static async start({ users, brokers = 1, settings = [], plugIn, morePorts }: StageOptions): Promise<Stage> {
     const everyone = ['winnow', ...users];
     const ports: number[] = [];

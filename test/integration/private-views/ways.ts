@@ -7,7 +7,7 @@ import type { FieldLists } from '../../../src/core/options/filter-options.js';
 import { pythonEnvironment } from '../../setup/python-tools.js';
 import { winnow } from '../../support/command.js';
 import type { Tabs } from '../console/stage.js';
-import { eventually } from '../listener/scene.js';
+import { eventually } from '../proxy/scene.js';
 
 /** What the owner has written. */
 export interface Written extends FieldLists {

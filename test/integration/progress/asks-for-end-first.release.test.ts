@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { sharedBroker } from '../../support/kafka/shared-broker.js';
 import { CLIENTS } from '../clients/clients.js';
 import { Reader } from '../clients/reader.js';
-import { eventually, Scene } from '../listener/scene.js';
+import { eventually, Scene } from '../proxy/scene.js';
 
 let scene: Scene;
 

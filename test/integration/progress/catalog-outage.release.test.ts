@@ -12,8 +12,8 @@ import { freePorts } from '../../support/free-ports.js';
 import { type Client, CLIENTS, USUAL_HEARTBEAT } from '../clients/clients.js';
 import { INSTALLS } from '../clients/installs.js';
 import { linesOf, Reader } from '../clients/reader.js';
-import { startBalancer, type Tap } from '../listener/balancer.js';
-import { eventually, FILTER, isWanted, Scene } from '../listener/scene.js';
+import { startBalancer, type Tap } from '../proxy/balancer.js';
+import { eventually, FILTER, isWanted, Scene } from '../proxy/scene.js';
 import { readToEnd } from './read-to-end.js';
 
 const OUTAGE_MS = 15_000;
@@ -95,7 +95,7 @@ class Outage {
     return this.#onRequest === undefined;
   }
 
-  /** Sees each request before the listener does. A request begins with its length and its API key. */
+  /** Sees each request before the proxy does. A request begins with its length and its API key. */
   readonly tap: Tap = (client) => {
     let bytes = Buffer.alloc(0);
     client.on('data', (chunk: Buffer) => {

@@ -9,7 +9,7 @@ import { expect, vi } from 'vitest';
 import { cel, Winnow } from '../../../src/client/client.js';
 import { type Consumer, Driver, type Library } from '../../support/consumers/driver.js';
 import type { ConsumedRecord, ConsumerOptions } from '../../support/consumers/protocol.js';
-import { eventually, type Scene, type Topic } from '../listener/scene.js';
+import { eventually, type Scene, type Topic } from '../proxy/scene.js';
 import { ExpiryClock } from './expiry-clock.js';
 import { DEFAULT_IDS, hasCommonDefaultId, programOf, PROGRAMS, TIMES } from './programs.js';
 import { type Fate, FIRST_MEMBERS, GRADES, type Interruption, labelOf, type Row, type Share } from './rows.js';
@@ -24,7 +24,7 @@ const MEANWHILE = [GRADES.nothing, 0, GRADES.half, GRADES['0.1%'], 0];
 /** The timestamp of those and of the history, so that `by_duration` doesn't reach back to them. */
 const LONG_AGO = { timestamp: Date.now() - 3_600_000 };
 
-/** The threads of more would starve the listener's one, until sessions time out. */
+/** The threads of more would starve the proxy's one, until sessions time out. */
 const STARTS_AT_ONCE = 12;
 const LATE_GROUPS_SHOWN = 5;
 
@@ -166,7 +166,7 @@ class Comparison {
     const drivers = this.#drivers[fate];
     if (!drivers.has(library)) {
       const driver = new Driver(library);
-      // Hundreds of their threads compete with the listener's one.
+      // Hundreds of their threads compete with the proxy's one.
       drivers.set(library, library === 'kafkajs' ? driver : driver.lowerPriority());
     }
     const { login } = this.#plan;

@@ -1,6 +1,6 @@
 /** The short form of `differential.release.test.ts`: the rows in which a group is likeliest to lose. */
 import { it, onTestFinished } from 'vitest';
-import { Scene } from '../listener/scene.js';
+import { Scene } from '../proxy/scene.js';
 import { expectSameMatches } from './comparison.js';
 import { BROKER_SETTINGS } from './programs.js';
 import { rowsOf } from './rows.js';

@@ -5,7 +5,7 @@
  */
 import { afterAll, beforeAll, describe, it, onTestFinished } from 'vitest';
 import { startPostgres } from '../../support/catalog/postgres.js';
-import { Scene } from '../listener/scene.js';
+import { Scene } from '../proxy/scene.js';
 import { loginOf, rightsToCreate, Stage } from '../private-views/stage.js';
 import { expectSameMatches } from './comparison.js';
 import { BROKER_SETTINGS, CONSUMERS, hasCommonDefaultId, PROCESSORS } from './programs.js';

@@ -4,7 +4,7 @@ import { startDistantPostgres } from '../../support/catalog/distant-postgres.js'
 import { startDelayingRelay } from '../../support/delaying-relay.js';
 import { freePorts } from '../../support/free-ports.js';
 import { testSize } from '../../support/fuzz-mode.js';
-import { Scene } from '../listener/scene.js';
+import { Scene } from '../proxy/scene.js';
 import { expectSameMatches } from './comparison.js';
 import { BROKER_SETTINGS } from './programs.js';
 import { rowsOf } from './rows.js';

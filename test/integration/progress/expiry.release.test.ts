@@ -4,7 +4,7 @@
  */
 import { afterAll, beforeAll, describe, it, onTestFinished } from 'vitest';
 import { type PostgresServer, startPostgres } from '../../support/catalog/postgres.js';
-import type { Scene } from '../listener/scene.js';
+import type { Scene } from '../proxy/scene.js';
 import { loginOf, rightsToCreate, Stage } from '../private-views/stage.js';
 import { expectSameMatches } from './comparison.js';
 import { EXPIRY_SETTINGS } from './expiry-clock.js';

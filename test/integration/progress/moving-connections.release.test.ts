@@ -1,7 +1,7 @@
 /** The comparison of `differential.release.test.ts` behind round-robin, while `kafka.connection_age` moves connections. */
 import { expect, it, onTestFinished } from 'vitest';
 import { startPostgres } from '../../support/catalog/postgres.js';
-import { Scene } from '../listener/scene.js';
+import { Scene } from '../proxy/scene.js';
 import { expectSameMatches } from './comparison.js';
 import { BROKER_SETTINGS } from './programs.js';
 import { startReplicas } from './replicas.js';

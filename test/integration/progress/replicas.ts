@@ -1,11 +1,11 @@
 /** Two replicas at a scene's address. A client's connections go to them in turn. */
 import { onTestFinished } from 'vitest';
-import { startBalancer, type Tap } from '../listener/balancer.js';
-import type { Scene } from '../listener/scene.js';
+import { startBalancer, type Tap } from '../proxy/balancer.js';
+import type { Scene } from '../proxy/scene.js';
 
 const HOSTS = ['127.0.0.2', '127.0.0.3'] as const;
 
-/** The first is the scene's own listener. The second and the balancer stop with the test. */
+/** The first is the scene's own proxy. The second and the balancer stop with the test. */
 export class Replicas {
   readonly #scene: Scene;
   readonly #settings: Record<string, string>;

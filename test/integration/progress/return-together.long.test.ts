@@ -10,7 +10,7 @@ import { type PostgresServer, startPostgres } from '../../support/catalog/postgr
 import { startDelayingRelay } from '../../support/delaying-relay.js';
 import { testSize } from '../../support/fuzz-mode.js';
 import { sharedBroker } from '../../support/kafka/shared-broker.js';
-import { Scene } from '../listener/scene.js';
+import { Scene } from '../proxy/scene.js';
 import { readToEnd } from './read-to-end.js';
 import { startReplicas } from './replicas.js';
 
@@ -62,7 +62,7 @@ async function leaveMatches(groups: number, beforeFirstStart?: () => void): Prom
   for (const [tenant, name] of views.entries()) await scene.winnow.view(name).create(topic, cel`tenant == ${tenant}`);
   // The broker is shared.
   onTestFinished(async () => {
-    await scene.killListener();
+    await scene.killProxy();
     for (const view of views) await scene.official.deleteTopic(view);
   }, TIMEOUT.timeout);
   for (const partition of partitions) await scene.official.produce({ topic, partition, records });

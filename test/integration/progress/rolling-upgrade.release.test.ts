@@ -6,7 +6,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { cel } from '../../../src/client/client.js';
 import { cachedRelease } from '../../support/build-release.js';
 import { type PostgresServer, startPostgres } from '../../support/catalog/postgres.js';
-import { Scene } from '../listener/scene.js';
+import { Scene } from '../proxy/scene.js';
 import { expectSameMatches } from './comparison.js';
 import { BROKER_SETTINGS, MEMBERS } from './programs.js';
 import { readToEnd } from './read-to-end.js';

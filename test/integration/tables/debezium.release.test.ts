@@ -17,7 +17,7 @@ import { fuzzSeed } from '../../support/fuzz-mode.js';
 import { writeKafkaTools } from '../../support/kafka/kafka-broker-tools.js';
 import { Seeded } from '../../support/random/seeded.js';
 import { Recipe } from '../docs/recipe.js';
-import { eventually, Scene } from '../listener/scene.js';
+import { eventually, Scene } from '../proxy/scene.js';
 import { PLUGINS, spawnClass } from './programs.js';
 
 const PAGE = 'docs/guides/copy-part-of-a-table.md';
@@ -198,7 +198,7 @@ it(
     await expectAllTables();
     // Winnow is killed while changes are under way, and more are made without it.
     await changeRows(shop, random, 2000);
-    await scene.killListener();
+    await scene.killProxy();
     await changeRows(shop, random, 3000);
     await scene.listen(WATCHING);
     await changeRows(shop, random, 4000);

@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { freePorts } from '../../support/free-ports.js';
 import { INSTALLS } from '../clients/installs.js';
 import { Reader } from '../clients/reader.js';
-import { eventually, Scene } from '../listener/scene.js';
+import { eventually, Scene } from '../proxy/scene.js';
 
 interface Offsets {
   readonly offsets: readonly { partition: { kafka_partition: number }; offset: { kafka_offset: number } }[];
@@ -44,9 +44,9 @@ function matchesOf(topic: string): string[] {
 
 it.each([
   ['base', 'broker'],
-  ['base', 'listener'],
+  ['base', 'proxy'],
   ['view', 'broker'],
-  ['view', 'listener'],
+  ['view', 'proxy'],
 ])('lists, resets and restores the offsets of a sink on the %s, at the %s', async (kind, place) => {
   const base = await scene.topic(2);
   const { name } = kind === 'view' ? await scene.view(base) : base;
@@ -56,7 +56,7 @@ it.each([
     'connector.class': 'ConnectReader',
     topics: name,
     'consumer.override.bootstrap.servers': kind === 'view' ? scene.address : scene.broker.address,
-    'admin.override.bootstrap.servers': place === 'listener' ? scene.address : scene.broker.address,
+    'admin.override.bootstrap.servers': place === 'proxy' ? scene.address : scene.broker.address,
   });
   const list = async (): Promise<Offsets> => JSON.parse(await ask('GET', `${name}/offsets`)) as Offsets;
   const stopAfter = async (...matches: string[]): Promise<void> => {

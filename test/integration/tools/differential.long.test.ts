@@ -1,6 +1,6 @@
 /**
  * What Kafka's tools can do with a group on the base, they can do with a group on a sparse view, at the broker and at
- * the listener. CI only plans most resets. The release suite carries each one out, and lets the groups read on.
+ * the proxy. CI only plans most resets. The release suite carries each one out, and lets the groups read on.
  *
  *   offset        1 2 3 4 | 5 6 | 7 8 9
  *   partition 0   . x . . | . x | . x .    The groups begin at the first bar, and stop at the second.
@@ -10,7 +10,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { testSize } from '../../support/fuzz-mode.js';
-import { Scene, type Topic } from '../listener/scene.js';
+import { Scene, type Topic } from '../proxy/scene.js';
 import { GroupTools } from './group-tools.js';
 import { runMember } from './run-member.js';
 
@@ -99,14 +99,14 @@ function columnOf(printed: string, topic: Topic, column = 0): number[] {
   return cells;
 }
 
-describe.each(['broker', 'listener'])('at the %s', (place) => {
-  const isListener = place === 'listener';
-  const address = (): string => (isListener ? scene.address : scene.broker.address);
+describe.each(['broker', 'proxy'])('at the %s', (place) => {
+  const isProxy = place === 'proxy';
+  const address = (): string => (isProxy ? scene.address : scene.broker.address);
   const current = [STOP, BEGAN];
 
   /** At the broker a view is empty, and the tool keeps each new offset within the log. */
   function targetsOf(reset: string): number[] {
-    return isListener || reset === '--to-current' ? current.map(RESETS[reset]!) : [0, 0];
+    return isProxy || reset === '--to-current' ? current.map(RESETS[reset]!) : [0, 0];
   }
 
   function scopesOf(scope: string, { base, view }: Pair): string[] {
@@ -139,7 +139,7 @@ describe.each(['broker', 'listener'])('at the %s', (place) => {
         const printed = await runFor(scope, pair, '--describe');
         expect(columnOf(printed, pair.base)).toEqual([STOP, STOP]);
         expect(columnOf(printed, pair.view)).toEqual(current);
-        expect(columnOf(printed, pair.view, 1)).toEqual(isListener ? [END, END] : [0, 0]);
+        expect(columnOf(printed, pair.view, 1)).toEqual(isProxy ? [END, END] : [0, 0]);
       });
 
       it.each(Object.keys(RESETS))('%s plans an offset for each partition', async (reset) => {
@@ -178,7 +178,7 @@ describe.each(['broker', 'listener'])('at the %s', (place) => {
       const pair = await stoppedPair();
       for (const groups of scopesOf(scope, pair)) await exportAndImport(groups);
       expect(await readBase(pair.base)).toEqual([[8], [8]]);
-      expect(await read(pair.view)).toEqual(isListener ? [[8], [8]] : MATCHES);
+      expect(await read(pair.view)).toEqual(isProxy ? [[8], [8]] : MATCHES);
     });
 
     for (const reset of testSize === 'quick' ? [] : Object.keys(RESETS))

@@ -1,7 +1,7 @@
 /** A group's member that reads to the end and leaves. It is kcat, which commits only after records that it received. */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
-import type { Topic } from '../listener/scene.js';
+import type { Topic } from '../proxy/scene.js';
 
 /** Returns the offsets that it got, by partition. It starts at `latest`, unless librdkafka's `settings` say otherwise. */
 export async function runMember(

@@ -34,13 +34,13 @@ it.each(testDatabases())('replicas on %s open and close a fault once', async (_,
   await scene.done({ kind: 'reset_offset', group: GROUP, partition_id: 0, to: 'earliest' });
   expect(await two.closePassed()).toEqual([]);
   const met = { partition_id: 4, offset: 9, reason: 'malformed' };
-  const listened = [{ ...reader, policy: undefined, fault: { ...met, byListener: true as const } }];
+  const listened = [{ ...reader, policy: undefined, fault: { ...met, byProxy: true as const } }];
   await one.note(listened);
-  expect(await two.listenerStops(GROUP)).toMatchObject({ stuck: [met] });
-  expect(await two.skipInListener(GROUP, fault, () => undefined), 'the fault of a scan').toBeUndefined();
-  expect(await two.skipInListener(GROUP, met, () => undefined)).toBe(true);
+  expect(await two.proxyStops(GROUP)).toMatchObject({ stuck: [met] });
+  expect(await two.skipInProxy(GROUP, fault, () => undefined), 'the fault of a scan').toBeUndefined();
+  expect(await two.skipInProxy(GROUP, met, () => undefined)).toBe(true);
   expect(await one.note(listened), 'a replica that has not seen the skip').toEqual([]);
-  expect(await one.listenerStops(GROUP)).toEqual({ stuck: [], skips: new Map([[4, [9]]]) });
+  expect(await one.proxyStops(GROUP)).toEqual({ stuck: [], skips: new Map([[4, [9]]]) });
   expect(await one.closePassed()).toMatchObject([{ fault: met, isStuck: false }]);
   await scene.done({ kind: 'release', group: GROUP });
   expect((await Promise.all([one.closePassed(), two.closePassed()])).flat()).toMatchObject([{ fault, isStuck: false }]);

@@ -131,11 +131,11 @@ describe.each(testDatabases())('views in %s', (_name, { createPlace }) => {
   it('views that ask for their stops together share one read, and each gets its own', async () => {
     const { catalog, database, policies } = await replicas(put('a'), put('b'), put('c'));
     const fault = { partition_id: 2, offset: 7, reason: 'malformed' };
-    const met = { generation: '', policy: undefined, fault: { ...fault, byListener: true } } as const;
+    const met = { generation: '', policy: undefined, fault: { ...fault, byProxy: true } } as const;
     await catalog.progress.note(['a', 'b'].map((name) => ({ ...met, group: viewKey(stream, name) })));
-    await catalog.progress.skipInListener(viewKey(stream, 'b'), fault, () => undefined);
+    await catalog.progress.skipInProxy(viewKey(stream, 'b'), fault, () => undefined);
     const read = vi.spyOn(database, 'read');
-    const stops = await Promise.all(['a', 'b', 'c', 'a'].map((name) => policies.listenerStops(viewKey(stream, name))));
+    const stops = await Promise.all(['a', 'b', 'c', 'a'].map((name) => policies.proxyStops(viewKey(stream, name))));
     expect(stops.map(({ stuck }) => stuck)).toMatchObject([[fault], [], [], [fault]]);
     expect(stops.map(({ skips }) => [...skips])).toEqual([[], [[2, [7]]], [], []]);
     expect(read).toHaveBeenCalledTimes(1);

@@ -1,4 +1,4 @@
-/** Views in the catalog (docs/contract/catalog.md §9), and what the Kafka listener learns of them. */
+/** Views in the catalog (docs/contract/catalog.md §9), and what the Kafka proxy learns of them. */
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { backupCatalog, checkCatalog, restoreCatalog } from '../../../src/server/catalog/backup.js';
 import type { Catalog } from '../../../src/server/catalog/catalog.js';
@@ -148,16 +148,16 @@ describe('a view', () => {
     const scene = await openScene();
     const { progress } = scene.catalog;
     await scene.done(PUT);
-    const fault = { partition_id: 0, offset: 7, reason: 'malformed', byListener: true } as const;
-    const skip = () => progress.skipInListener(KEY, fault, () => undefined);
+    const fault = { partition_id: 0, offset: 7, reason: 'malformed', byProxy: true } as const;
+    const skip = () => progress.skipInProxy(KEY, fault, () => undefined);
     expect((await refusalOf(skip())).detail).toContain('the view is not stuck');
     await progress.note([{ group: KEY, generation: '', policy: undefined, fault }]);
     expect(await skip()).toBe(true);
     await scene.done(CHANGE);
-    expect((await progress.listenerStops(KEY)).skips).toEqual(new Map([[0, [7]]]));
+    expect((await progress.proxyStops(KEY)).skips).toEqual(new Map([[0, [7]]]));
     await scene.done(DELETE);
     await scene.done({ ...PUT, base_id: NEW_ID, topic_id: NEW_ID });
-    expect((await progress.listenerStops(KEY)).skips).toEqual(new Map());
+    expect((await progress.proxyStops(KEY)).skips).toEqual(new Map());
   });
 });
 
@@ -256,7 +256,7 @@ describe('a private view', () => {
   });
 });
 
-describe('what the listener knows', () => {
+describe('what the proxy knows', () => {
   it('has the views of its stream, and the topics on which a group has a filter', async () => {
     const scene = await openScene();
     const policies = policiesOf(scene.catalog);

@@ -13,8 +13,8 @@ afterEach(stopServices);
 const clock = { atMs: 0, nowMs: () => clock.atMs };
 
 function settingsFor(broker: string, needsBroker = true): Record<string, string> {
-  const listener = { WINNOW_KAFKA_LISTEN: '127.0.0.1:0', WINNOW_KAFKA_BROKER: `kafka://${broker}` };
-  return { ...listener, WINNOW_KAFKA_READY_NEEDS_BROKER: String(needsBroker) };
+  const proxy = { WINNOW_KAFKA_LISTEN: '127.0.0.1:0', WINNOW_KAFKA_BROKER: `kafka://${broker}` };
+  return { ...proxy, WINNOW_KAFKA_READY_NEEDS_BROKER: String(needsBroker) };
 }
 
 function checkOf(broker: string, needsBroker = true) {

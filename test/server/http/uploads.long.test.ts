@@ -51,7 +51,7 @@ it('no route reads a large body while the slots are taken, whether it is announc
     for (const headers of [{ 'content-length': String(PADDING.length) }, CHUNKED]) {
       const request = open(full, { method, path, headers: { ...headers, connection: 'keep-alive' } });
       const { status } = await replyTo(request.end(PADDING));
-      // Without a listener, views are refused before their bodies are read.
+      // Without a proxy, views are refused before their bodies are read.
       expect([method, path, status]).toEqual([method, path, path.startsWith('/v1/views') ? 501 : 429]);
       request.destroy();
     }

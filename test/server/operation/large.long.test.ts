@@ -139,7 +139,7 @@ describe.each(testDatabases())('%s', (_name, databases) => {
     expect(asked).not.toHaveBeenCalled();
   });
 
-  it('"topics" gets all of them through the listener', async () => {
+  it('"topics" gets all of them through the proxy', async () => {
     const { address } = JSON.parse((await ask(service, { method: 'GET', path: '/v1/kafka' })).text);
     const { code, out } = await timed('topics', () => winnow(['topics', `kafka://${address}`]));
     expect([code, out.trimEnd().split('\n').length]).toEqual([0, 1 + GROUPS + VIEWS]);

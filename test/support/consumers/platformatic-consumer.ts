@@ -1,6 +1,6 @@
 /**
  * A `@platformatic/kafka` consumer, for `node-driver.ts`. It works around four faults of the library, which
- * `test/integration/listener/platformatic.release.test.ts` shows without Winnow.
+ * `test/integration/proxy/platformatic.release.test.ts` shows without Winnow.
  */
 import type { EventEmitter } from 'node:events';
 import { readFileSync } from 'node:fs';
@@ -54,7 +54,7 @@ export async function open(options: Opening, report: (report: Report) => void): 
   });
   const fail = (error: Error): void => report({ error: reasonsOf(error) });
   consumer.on('error', fail);
-  // After this error the library clears its heartbeat timer for good, so the listener couldn't learn the group again.
+  // After this error the library clears its heartbeat timer for good, so the proxy couldn't learn the group again.
   consumer.on('consumer:heartbeat:error', ({ error }: { error: Error }) => {
     fail(error);
     consumer.joinGroup({}).catch(fail);

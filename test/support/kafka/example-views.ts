@@ -13,11 +13,11 @@ export async function saveView(
   if (status !== 200) throw new Error(text);
 }
 
-/** Notes what the listener does when a view meets a bad record at offset 1 of partition 0. */
+/** Notes what the proxy does when a view meets a bad record at offset 1 of partition 0. */
 export async function stickView(catalog: Catalog, name: string): Promise<void> {
   const group = viewKey('kafka', name);
   const { identity, policy_generation } = (await catalog.progress.of(group))!.group;
-  const fault = { partition_id: 0, offset: 1, reason: 'malformed', byListener: true } as const;
+  const fault = { partition_id: 0, offset: 1, reason: 'malformed', byProxy: true } as const;
   await catalog.progress.note([
     { group, generation: '', policy: { group_id: identity.group_id, policy_generation }, fault },
   ]);

@@ -1,7 +1,7 @@
 /**
  * Two replicas over PostgreSQL, behind a TCP balancer, are restarted in turn with SIGTERM. Meanwhile a producer writes to
  * the broker, and clients with their default settings read a view.
- * `test/integration/listener/restart.long.test.ts` checks their records.
+ * `test/integration/proxy/restart.long.test.ts` checks their records.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -10,7 +10,7 @@ import { createInterface } from 'node:readline';
 import { setTimeout as pause } from 'node:timers/promises';
 import { cel, Winnow } from '../../../src/client/client.js';
 import { type Client, FRANZ, JAVA, LIBRDKAFKA } from '../../integration/clients/clients.js';
-import { startBalancer } from '../../integration/listener/balancer.js';
+import { startBalancer } from '../../integration/proxy/balancer.js';
 import { startPostgres } from '../catalog/postgres.js';
 import { endingWithUs } from '../installed.js';
 import { KafkaClient } from '../kafka/kafka-broker-client.js';

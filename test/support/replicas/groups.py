@@ -49,7 +49,7 @@ def read(topics):
         list(pool.map(Consumer.close, consumers.values()))
 
 
-# Linux shares the cores equally between sessions. Otherwise all these threads would starve the listener's one.
+# Linux shares the cores equally between sessions. Otherwise all these threads would starve the proxy's one.
 os.setsid()
 starts = range(2, len(sys.argv), GROUPS_PER_PROCESS)
 for start in starts:

@@ -1,5 +1,5 @@
 /**
- * Runs views' filters in one program and through `Output`, as the listener does, with the index and without.
+ * Runs views' filters in one program and through `Output`, as the proxy does, with the index and without.
  * A table's verdicts are also compared with those of the reference evaluator.
  */
 import { deepStrictEqual } from 'node:assert';

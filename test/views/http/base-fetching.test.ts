@@ -13,7 +13,7 @@ it('has the bytes only while the setting is on, and for a caller that may see th
   expect(fetchingOf(READ, { ...FACTS, isOn: false })).toEqual({ mode: 'off' });
 });
 
-it('is a fallback if the listener has met one, or the broker says that it would', () => {
+it('is a fallback if the proxy has met one, or the broker says that it would', () => {
   expect(fetchingOf({ ...READ, fallback: 'Why.' }, FACTS)).toMatchObject({
     mode: 'fallback',
     detail: 'Why. Winnow tries again within a minute, if a consumer is reading.',

@@ -1,4 +1,4 @@
-/** An acknowledgment or reset never reports a move of offsets that Kafka has. The listener's broker is down here. */
+/** An acknowledgment or reset never reports a move of offsets that Kafka has. The proxy's broker is down here. */
 import { execFileSync } from 'node:child_process';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { Catalog, ReadNote } from '../../../src/server/catalog/catalog.js';
@@ -70,7 +70,7 @@ it("a group's name stays one word in the command", async () => {
 
 it('a reset to earliest clears a stuck mark and says so, once', async () => {
   const group = await newGroup('stuck');
-  await group.note({ fault: { partition_id: 2, offset: 4, reason: 'malformed', byListener: true } });
+  await group.note({ fault: { partition_id: 2, offset: 4, reason: 'malformed', byProxy: true } });
   expect((await group.reset({ offset: 5 })).code).toBe('conflict');
   const cleared = await group.reset('earliest', { operation_id: '7' });
   expect(cleared.result.reset).toEqual({ partition_id: 2, stuck_cleared: true, kafka_unmoved: true });
@@ -88,7 +88,7 @@ it("a group that reads both ways keeps its acknowledgments, and is told that Kaf
   expect(reset).toEqual({ partition_id: 2, stored_before: 9, stored_offset: 4, kafka_unmoved: true });
 });
 
-it("a group that sends its segments under the listener's stream can acknowledge them", async () => {
+it("a group that sends its segments under the proxy's stream can acknowledge them", async () => {
   const group = await newGroup('inline');
   const segments = [{ format: 'ndjson', bytes: Buffer.from('{}\n').toString('base64') }];
   const scan = { v: 1, source: { stream: 'kafka', topic: 'orders' }, partition_id: 2, segments };
@@ -98,7 +98,7 @@ it("a group that sends its segments under the listener's stream can acknowledge 
   expect((await group.ack({ offset: 0 })).offset).toBe(0);
 });
 
-it('a group of another stream is moved without a remark, unless some listener serves it', async () => {
+it('a group of another stream is moved without a remark, unless some proxy serves it', async () => {
   expect(await (await newGroup('plain', 'other')).ack()).toEqual({ offset: 9 });
   const group = await newGroup('elsewhere', 'other');
   await group.note({ place: 'listener' });

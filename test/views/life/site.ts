@@ -1,5 +1,5 @@
 /**
- * One installation of Winnow in front of a cluster, as its users reach it: the command, HTTP and the listener. Both run
+ * One installation of Winnow in front of a cluster, as its users reach it: the command, HTTP and the proxy. Both run
  * in this process, and lives take turns on one service, because starting either takes longer than all the rest.
  */
 import { mkdtempSync, rmSync } from 'node:fs';

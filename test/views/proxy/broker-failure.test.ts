@@ -1,4 +1,4 @@
-/** When the listener's log advises replacing a broker's advertised address. */
+/** When the proxy's log advises replacing a broker's advertised address. */
 import { expect, it } from 'vitest';
 import { addressAdvice } from '../../../src/views/proxy/broker-failure.js';
 

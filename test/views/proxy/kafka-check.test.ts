@@ -141,7 +141,7 @@ describe('views', () => {
     expect(readers).toContainEqual({ kind: 'group', name: 'g', receives: 'everything' });
   });
 
-  it('have a warning for a running group that committed 0 as if they were empty, unless the listener serves them', async () => {
+  it('have a warning for a running group that committed 0 as if they were empty, unless the proxy serves them', async () => {
     const groups = [
       { group: 'direct', partitions: [{ partition_id: 0, lag: 8 }] },
       {

@@ -173,7 +173,7 @@ describe('the match lag', () => {
     expect(base.bytesSent()).toBe(bytes);
   });
 
-  it('reads nothing that the listener has rejected for the view, and still finds the matches around that', async () => {
+  it('reads nothing that the proxy has rejected for the view, and still finds the matches around that', async () => {
     const base = stage.base();
     const view = await base.view('a');
     base.write('a.a..');

@@ -1,5 +1,5 @@
 /**
- * Every message that the listener changes, in every version. `sent` has random values and unknown tags, laid out by
+ * Every message that the proxy changes, in every version. `sent` has random values and unknown tags, laid out by
  * Kafka's definitions. `passed` is what release 0.2.0 made of it, with code that was written by hand for each message.
  */
 import { readFileSync } from 'node:fs';

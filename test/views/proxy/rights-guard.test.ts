@@ -1,6 +1,6 @@
 /** Which clients the proxy admits while the broker's ACLs change, or can't be listed. */
 import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
-import type { ListenerSettings } from '../../../src/config/listener-settings.js';
+import type { KafkaProxySettings } from '../../../src/config/kafka-proxy-settings.js';
 import { Cluster } from '../../../src/connectors/kafka/client/cluster.js';
 import { KAFKA_ERRORS } from '../../../src/connectors/kafka/protocol/error-codes.js';
 import { BrokerFault } from '../../../src/connectors/remote/retries.js';
@@ -30,7 +30,7 @@ beforeEach(() => {
 });
 
 function openGuard(tls?: { ca: string }): RightsGuard {
-  const settings = { tls, broker: { addresses: [{ host: '127.0.0.1', port: 1 }] } } as unknown as ListenerSettings;
+  const settings = { tls, broker: { addresses: [{ host: '127.0.0.1', port: 1 }] } } as unknown as KafkaProxySettings;
   const guard = new RightsGuard(settings, { nowMs: Date.now }, (fault) => expect.unreachable(String(fault)));
   onTestFinished(() => guard.close());
   return guard;

@@ -1,4 +1,4 @@
-/** What a replica remembers of how its listener reads each base. */
+/** What a replica remembers of how its proxy reads each base. */
 import { expect, it } from 'vitest';
 import { BaseReads } from '../../../src/views/status/base-reads.js';
 

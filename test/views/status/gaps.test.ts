@@ -1,4 +1,4 @@
-/** The table of gaps, without a listener. */
+/** The table of gaps, without a proxy. */
 import { expect, it } from 'vitest';
 import { type FilteredPartition, Gaps } from '../../../src/views/status/gaps.js';
 

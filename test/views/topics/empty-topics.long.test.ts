@@ -7,7 +7,7 @@ import { winnow } from '../../support/command.js';
 import { ask, serviceWith, stopServices, type TestService } from '../../support/http-service.js';
 import { AdminBroker } from '../../support/kafka/admin-broker.js';
 
-/** `main` is a second name of the listener's broker. The view's permissions are under `kafka`. */
+/** `main` is a second name of the proxy's broker. The view's permissions are under `kafka`. */
 const SCANNING = 'scan stream:main/* broker:main/*';
 const KEYS = { operator: `${SCANNING} source:read:*/*/* filter:admin:*/*/*`, reader: SCANNING };
 const FILTER = { dialect: 'cel', filter_text: 'true' };

@@ -1,6 +1,6 @@
 /**
  * The entries of a Fetch for one partition. A consumer without a session lists all its partitions in each request, and
- * gets them all back, so the listener reads and writes tens of thousands of these a second.
+ * gets them all back, so the proxy reads and writes tens of thousands of these a second.
  *
  * PERF: the closures of a `struct` take several times as long as plain code. So the usual entry, which has a recent
  * version, no tags and no aborted transactions, has a shortcut. A test compares it with the declaration.

@@ -185,7 +185,7 @@ export function compileProgram<Schema extends FamilySchema>(
 
 /**
  * Compiles validated filters into one program. A filter's closures are made when it is first evaluated, because the
- * listener replaces a program of thousands whenever a view joins.
+ * proxy replaces a program of thousands whenever a view joins.
  */
 export function* compileProgramInSteps<Schema extends FamilySchema>(
   filters: readonly LoweredFilter[],

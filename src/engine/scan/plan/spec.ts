@@ -205,7 +205,7 @@ export interface LinePrint {
   readonly isVerbatim: boolean;
 }
 
-/** All that a worker needs to compile the filters of one pass. A fetch of the Kafka listener sends only this. */
+/** All that a worker needs to compile the filters of one pass. A fetch of the Kafka proxy sends only this. */
 export interface FilterSetSpec {
   readonly filters: readonly FilterSpec[];
   readonly schemas: readonly SchemaSpec[];

@@ -71,8 +71,8 @@ const SCHEMA_3: readonly string[] = [
   'CREATE INDEX group_identities_by_filter ON group_identities (filter_id, identity)',
 ];
 
-/** The records that groups may skip in the Kafka proxy (`catalog/groups/listener-skips.ts`). Backups leave this out. */
-const LISTENER_SKIPS: readonly string[] = [
+/** The records that groups may skip in the Kafka proxy (`catalog/groups/proxy-skips.ts`). Backups leave this out. */
+const PROXY_SKIPS: readonly string[] = [
   'ALTER TABLE group_faults ADD COLUMN by_listener SMALLINT NOT NULL DEFAULT 0',
   `CREATE TABLE group_skips (
     identity BIGINT NOT NULL,
@@ -224,7 +224,7 @@ export const MIGRATIONS: readonly Migration[] = [
   { statements: FIRST_TABLES, oldest: 1 },
   { statements: LOG_IDENTITIES, oldest: 2 },
   { statements: SCHEMA_3, oldest: 3 },
-  { statements: LISTENER_SKIPS, oldest: 4 },
+  { statements: PROXY_SKIPS, oldest: 4 },
   { statements: VIEWS, oldest: 5 },
   { statements: TOPIC_NOTES, oldest: 5 },
   { statements: PRIVATE_VIEWS, oldest: 5 },

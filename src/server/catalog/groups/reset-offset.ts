@@ -13,7 +13,7 @@ import { checkPartition, checkRange, checkPartitionCount, readGroupAndOffset, wr
 import type { Mutation, ResetGroup, ResetTarget, StoredOffset } from '../catalog.js';
 import type { Change } from '../change.js';
 
-const SELECT_LISTENER_STOP = `SELECT fault_offset FROM group_faults
+const SELECT_PROXY_STOP = `SELECT fault_offset FROM group_faults
   WHERE identity = ? AND partition_id = ? AND by_listener = 1 AND is_open = 1 AND is_reset = 0`;
 
 /** Resets the offset. `located` is the target as found in the log (see `Operation.located`). */
@@ -30,7 +30,7 @@ export async function resetOffset(
   const generation = change.nextGeneration(row.group.policy_generation);
   const changedAt = change.make();
   await writeOffset(change.sql, row, partition_id, stored, next);
-  const [stop] = await change.sql.rows(SELECT_LISTENER_STOP, row.identity, partition_id);
+  const [stop] = await change.sql.rows(SELECT_PROXY_STOP, row.identity, partition_id);
   await change.sql.run(
     'UPDATE group_faults SET is_reset = 1 WHERE identity = ? AND partition_id = ?',
     row.identity,

@@ -1,4 +1,4 @@
-/** Reads views, and indexes them for the Kafka listener (docs/contract/catalog.md §9). */
+/** Reads views, and indexes them for the Kafka proxy (docs/contract/catalog.md §9). */
 import { refuse } from '../../../core/error-codes.js';
 import { PAUSE_REASONS } from '../../../api/pause-reasons.js';
 import type { StreamTopics } from '../catalog.js';
@@ -8,7 +8,7 @@ import { groupRowOf, integerOf, refuseDamage, textOf } from '../rows.js';
 import { sealOf } from './privacy.js';
 import { VIEW_STATES, type ViewName, type StoredView } from './view.js';
 
-/** One snapshot of what the Kafka listener must know about a cluster's topics. Each method is a hash lookup. */
+/** One snapshot of what the Kafka proxy must know about a cluster's topics. Each method is a hash lookup. */
 export interface KafkaTopics {
   /**
    * Sorted by name, with deleted views. Later snapshots reuse a view's object until the view or its filtering changes.

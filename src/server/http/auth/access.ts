@@ -116,7 +116,7 @@ export class Guard {
     reply.header('www-authenticate', `${REALM}, error="insufficient_scope", scope="${accepted.join(' ')}"`);
     const why = noRightsReason ?? `Your API key or token needs the scope ${accepted.join(' or ')}.`;
     if (accepted.length === 0) refuse('forbidden', why);
-    refuse('forbidden', `${why} ${askForRoute(accepted, request.params, request.trace.listenersBroker)}`);
+    refuse('forbidden', `${why} ${askForRoute(accepted, request.params, request.trace.proxyBroker)}`);
   }
 
   private async callerOf(presented: string): Promise<Caller> {

@@ -22,7 +22,7 @@ import { onceForEach } from '../../../core/once-for-each.js';
 import type { OwnSchemas } from '../../run/fetched-schemas.js';
 import type { SchemaList } from '../../../api/schema-list.js';
 
-export interface ListenerTopics {
+export interface ProxyTopics {
   topics(): Promise<KafkaTopics>;
   lastTopics(): KafkaTopics | undefined;
 }
@@ -45,7 +45,7 @@ const ALL_TOPICS = '';
 /** Returns a function that finds the caller's schemas in a registry. That function returns undefined for "all". */
 export function ownSchemasFinder(
   fullGrant: Grant,
-  kafka: ListenerTopics | undefined,
+  kafka: ProxyTopics | undefined,
   folder: SchemaList,
 ): (registry: RegistryUsers) => Promise<OwnSchemas | undefined> {
   return onceForEach(async (registry: RegistryUsers) => {
@@ -60,7 +60,7 @@ export function ownSchemasFinder(
 async function ownSchemas(
   grant: Grant,
   users: readonly RegistryUser[],
-  kafka: ListenerTopics | undefined,
+  kafka: ProxyTopics | undefined,
   folder: SchemaList,
 ): Promise<OwnSchemas | undefined> {
   const denied = deniedTopics(grant.permissions);
@@ -107,7 +107,7 @@ function namesTopic(part: Grant, topic: string, counts: (pattern: GrantPattern) 
 }
 
 /** Returns undefined if the catalog has never answered. */
-async function knownViews(kafka: ListenerTopics): Promise<KafkaTopics['views'] | undefined> {
+async function knownViews(kafka: ProxyTopics): Promise<KafkaTopics['views'] | undefined> {
   const topics = await kafka.topics().catch(asRefusal);
   return (topics instanceof Refusal ? kafka.lastTopics() : topics)?.views;
 }

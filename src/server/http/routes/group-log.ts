@@ -44,7 +44,7 @@ export function defaultLogOf(stream: string, { stores, brokers }: Config): Wante
 }
 
 /**
- * True if the group last read through the Kafka listener. Also true for a new group whose stream is `kafka.stream`,
+ * True if the group last read through the Kafka proxy. Also true for a new group whose stream is `kafka.stream`,
  * unless a broker or store has that name too.
  */
 export function isInKafka(
@@ -57,7 +57,7 @@ export function isInKafka(
 }
 
 /**
- * Returns the store or broker that the group last read, or else its default. The listener's broker has the name of its
+ * Returns the store or broker that the group last read, or else its default. The proxy's broker has the name of its
  * stream.
  */
 export async function findLastLog(

@@ -24,7 +24,7 @@ export async function onlyInKafka(call: GroupCall): Promise<Progress | undefined
 }
 
 /**
- * Refuses a reset on a view. The advised command names the listener, because only the listener knows a view's offsets.
+ * Refuses a reset on a view. The advised command names the proxy, because only the proxy knows a view's offsets.
  * Run against the broker, Kafka's tool would reset the group to 0.
  */
 export async function refuseMoveOnView(call: GroupCall, partition: number, to: ResetTarget): Promise<void> {

@@ -63,8 +63,8 @@ export async function findView(
 ): Promise<StoredView | undefined> {
   const view = (views ?? (await viewsOn(call, broker)))?.viewNamed(source.topic);
   if (view === undefined || view.stream !== source.stream) return undefined;
-  if (broker === call.trace.listenersBroker) return view;
-  // A `[brokers]` entry has the name of the listener's stream. It may be another cluster, where this topic is real.
+  if (broker === call.trace.proxyBroker) return view;
+  // A `[brokers]` entry has the name of the proxy's stream. It may be another cluster, where this topic is real.
   const { remote } = call.runner().logs.broker(view.stream);
   return (await remote.isViewTopic?.(view.name, true, call.trace.disconnected)) === true ? view : undefined;
 }

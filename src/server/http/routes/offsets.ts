@@ -156,7 +156,7 @@ export const OFFSETS: RouteGroup = {
         await checkNamedLog(call, { ...given, partition_id });
         const named = await namedOrLast(call, given);
         await groupMonitor?.saved();
-        const isNew = await catalog().progress.skipInListener(group, { partition_id, offset }, permitOf(call));
+        const isNew = await catalog().progress.skipInProxy(group, { partition_id, offset }, permitOf(call));
         const skipStored = () =>
           skipRecord(
             catalog(),

@@ -220,7 +220,7 @@ export const SERVICE: RouteGroup = {
   ],
 };
 
-function meOf({ config, kafka, groupMonitor, trace: { caller, listenersBroker } }: RouteCall): MeReply {
+function meOf({ config, kafka, groupMonitor, trace: { caller, proxyBroker } }: RouteCall): MeReply {
   const maySeeAddress = caller === undefined || SEE_VIEW.some((action) => mayDoSomewhere(caller, action));
   const notice = caller && whyNoRights(caller);
   return {
@@ -235,9 +235,9 @@ function meOf({ config, kafka, groupMonitor, trace: { caller, listenersBroker } 
     ...(kafka && {
       kafka: {
         stream: kafka.settings.stream,
-        ...(maySeeAddress && listenerDetailsOf(kafka)),
+        ...(maySeeAddress && proxyDetailsOf(kafka)),
         tls: kafka.settings.tls !== undefined,
-        needs_broker_grant: listenersBroker !== undefined,
+        needs_broker_grant: proxyBroker !== undefined,
       },
     }),
     may_export: config.console.export,
@@ -245,9 +245,9 @@ function meOf({ config, kafka, groupMonitor, trace: { caller, listenersBroker } 
 }
 
 /** Omits the names in `private_bases`: even a pattern like `payroll-*` could reveal other people's topics. */
-function listenerDetailsOf(kafka: KafkaSide): Partial<MeReply['kafka']> {
+function proxyDetailsOf(kafka: KafkaSide): Partial<MeReply['kafka']> {
   const { broker, tls, logins_file, private_bases } = kafka.settings;
-  // With `kafka.logins_file`, the listener refuses the broker's SASL logins, so don't advertise that mechanism.
+  // With `kafka.logins_file`, the proxy refuses the broker's SASL logins, so don't advertise that mechanism.
   const login = logins_file === '' ? broker.login : undefined;
   return {
     address: kafka.address(),

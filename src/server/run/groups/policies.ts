@@ -17,7 +17,7 @@ import type {
   Catalog,
   GroupKey,
   GroupPolicy,
-  ListenerStops,
+  ProxyStops,
   NotedReader,
   Revision,
   StoredOffset,
@@ -101,7 +101,7 @@ export class Policies {
   private readonly lastTopics = new Map<string, { snapshot: StreamTopics; topics: KafkaTopics }>();
   /** An entry lives as long as its `StoredView` object, so the catalog's limit on views bounds this cache. */
   private readonly viewAnswers = new WeakMap<StoredView, KafkaGroup>();
-  private readonly stopLookups = new JointRequests<string, ListenerStops>((names) => names.length < LIST_PAGE_MAX);
+  private readonly stopLookups = new JointRequests<string, ProxyStops>((names) => names.length < LIST_PAGE_MAX);
   /** Reads the position again after a confirmation failed. Callers that shared the confirmation share the retry. */
   private readonly retryPosition = onceForEach((_failed: ReturnType<Confirmation>) =>
     this.reads.lookUp('', (catalog) => catalog.position()),
@@ -214,7 +214,7 @@ export class Policies {
   }
 
   /**
-   * Resolves a group that reads through the Kafka listener, or returns undefined if the catalog has no such group. A
+   * Resolves a group that reads through the Kafka proxy, or returns undefined if the catalog has no such group. A
    * Kafka client names no source generation, so the group's stored generation is used. `reader` stays the same object
    * while it is cached.
    *
@@ -308,11 +308,11 @@ export class Policies {
   }
 
   /**
-   * Looks up where the Kafka listener has stopped a group or a view. Lookups for views are batched, because thousands
+   * Looks up where the Kafka proxy has stopped a group or a view. Lookups for views are batched, because thousands
    * of readers that started together also ask at the same time.
    */
-  listenerStops(key: GroupKey): Promise<ListenerStops> {
-    if (!isViewKey(key)) return this.reads.lookUp('', ({ progress }) => progress.listenerStops(key));
+  proxyStops(key: GroupKey): Promise<ProxyStops> {
+    if (!isViewKey(key)) return this.reads.lookUp('', ({ progress }) => progress.proxyStops(key));
     return this.stopLookups.request(key.stream, key.topic, (names) =>
       this.reads.lookUp('', ({ progress }) => progress.stopsOfViews(key.stream, names)),
     );
@@ -492,6 +492,6 @@ function toResolvedRevision({ filter_id, revision, enabled }: Revision, field: s
   return { filter_id, revision };
 }
 
-/** The listener recognises a filter by the identity of its entry object, so each entry is copied only once. */
+/** The proxy recognises a filter by the identity of its entry object, so each entry is copied only once. */
 const markAsTenant = onceForEach((entry: ResolvedEntry): ResolvedEntry => ({ ...entry, isOfTenant: true }));
 export const markAsPrivate = onceForEach((entry: ResolvedEntry): ResolvedEntry => ({ ...entry, isPrivate: true }));

@@ -22,7 +22,7 @@ export interface PolicyCacheBounds {
 
 export interface Answer {
   readonly entry: ResolvedEntry;
-  /** Only for a group that reads through the Kafka listener. */
+  /** Only for a group that reads through the Kafka proxy. */
   readonly reader?: NotedReader;
   /** The catalog position at which the answer was true, or null if that is unknown. */
   readonly position: number | null;

@@ -1,6 +1,6 @@
 /**
  * Refuses to read a view directly from the broker (docs/contract/logs.md §7). A view is a filtered topic that Winnow's
- * Kafka listener serves from a source topic (its "base"). The broker has only an empty placeholder topic of that name,
+ * Kafka proxy serves from a source topic (its "base"). The broker has only an empty placeholder topic of that name,
  * and reading it would look like "no record matched".
  *
  * Invariant: the broker and the catalog are asked only after a read or an offset lookup has found no record at all.

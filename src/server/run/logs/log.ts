@@ -62,7 +62,7 @@ export interface Log extends Pick<RemoteLog, 'byteRate' | 'hasLongRoundTrip'> {
   mayElect?(topic: TopicLocation, signal: AbortSignal): Promise<boolean>;
   /** True if the broker's quota has throttled Winnow since `atMs` on the process clock. */
   wasThrottledSince?(atMs: number): boolean;
-  /** Returns those of the topics that are views, if this is the address of Winnow's Kafka listener. */
+  /** Returns those of the topics that are views, if this is the address of Winnow's Kafka proxy. */
   servedViews?(topics: readonly string[], signal: AbortSignal): Promise<string[]>;
   /** Returns the topics' sizes and settings in the order of `topics`, as far as they are known when `until` aborts. */
   storage?(topics: readonly TopicName[], until: AbortSignal): Promise<Storage[]>;

@@ -41,7 +41,7 @@ export function consumersOfSaved(call: RouteCall, name: string, topic: string | 
   const isNamed = [...(call.config.kafka?.clients.values() ?? [])].includes(name);
   const topics = topic === undefined ? (call.kafka?.proxyState.namedReads.topicsOf(name) ?? []) : [topic];
   const readings = topics.map((one): Reading => {
-    const stream = listenersStream(call);
+    const stream = proxyStream(call);
     return { source: { stream, topic: one }, place: { broker: stream } };
   });
   if (readings.length > 0 || !isNamed) return { readings };
@@ -51,7 +51,7 @@ export function consumersOfSaved(call: RouteCall, name: string, topic: string | 
   return { readings, findings: [note('no_records', hint)] };
 }
 
-export function listenersStream({ config }: RouteCall): string {
+export function proxyStream({ config }: RouteCall): string {
   const advice = 'Set kafka.listen, kafka.broker and a catalog, or give winnow serve --kafka and --catalog.';
   return config.kafka?.stream ?? refuse('unsupported', `That needs the Kafka listener. ${advice}`);
 }

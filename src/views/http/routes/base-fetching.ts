@@ -2,7 +2,7 @@
  * Reports in a view's status how this replica fetches the view's base (source topic): once for all readers with
  * Winnow's own login, or with each reader's (docs/guides/kafka-listener.md "Fetching once").
  *
- * The listener notices a missing ACL or an old broker only when someone reads. So the status asks the broker itself.
+ * The proxy notices a missing ACL or an old broker only when someone reads. So the status asks the broker itself.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { Refusal } from '../../../core/error-codes.js';

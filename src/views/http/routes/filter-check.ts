@@ -16,7 +16,7 @@ import {
 } from '../../../api/filter-request.js';
 import { mistake } from '../../../api/findings.js';
 import { SAMPLE_HEADERS } from '../../../api/tenant-sample.js';
-import { consumersOfGroup, consumersOfSaved, listenersStream, CHECK_BINDING_ACTIONS } from '../check/consumers.js';
+import { consumersOfGroup, consumersOfSaved, proxyStream, CHECK_BINDING_ACTIONS } from '../check/consumers.js';
 import { checkFilter } from '../check/filter-findings.js';
 import { compareChange, type PlannedView } from '../check/view-change.js';
 import { checkViewChange, readingOf } from '../check/view-findings.js';
@@ -153,7 +153,7 @@ async function aboutRegistry(call: RouteCall, { stream, topic }: PlannedView): P
 /** Returns the view as the request plans it. Throws if the caller may not check that view or its source topic. */
 async function resolvePlannedView(call: RouteCall, name: string, request: CheckRequest): Promise<PlannedView> {
   const { faults_of } = request;
-  const stream = listenersStream(call);
+  const stream = proxyStream(call);
   call.trace.permit(CHECK_BINDING_ACTIONS, viewKey(stream, name));
   const followed = faults_of === undefined ? undefined : await viewToFollow(call, stream, faults_of);
   const topic = request.topic ?? followed?.topic;

@@ -1,4 +1,4 @@
-/** The route that tells `winnow kafka check` about the listener (docs/guides/kafka-listener.md). */
+/** The route that tells `winnow kafka check` about the proxy (docs/guides/kafka-listener.md). */
 import { refuse } from '../../../core/error-codes.js';
 import { type KafkaSummary, KafkaSummarySchema } from '../../../api/capabilities.js';
 import { route } from '../../../server/http/route.js';

@@ -5,7 +5,7 @@ import { checkOnlyFaults, NO_RECORD } from '../../../server/catalog/views/fault-
 import * as hiding from '../../../server/catalog/views/hiding.js';
 import type { StoredView } from '../../../server/catalog/views/view.js';
 import { livingOf } from '../../../server/catalog/views/views.js';
-import { listenersCluster } from '../../../config/registries.js';
+import { proxyCluster } from '../../../config/registries.js';
 import { MANAGE_VIEW } from '../../../core/access/caller.js';
 import { hidesFields, tableFormOf } from '../../../core/options/filter-options.js';
 import { viewKey } from '../../../core/view-key.js';
@@ -76,7 +76,7 @@ export async function viewUseOf(
 ): Promise<ViewUse> {
   const isSaved = wanted.filter_id !== undefined;
   if (isSaved) hiding.checkListsOfSaved(wanted);
-  const compileFor = { broker: listenersCluster(call.config), isPrivate };
+  const compileFor = { broker: proxyCluster(call.config), isPrivate };
   let use = await resolveFilterUse(call, isSaved ? hiding.withoutLists(wanted) : wanted, compileFor);
   if (condition !== undefined && 'definition' in use.use) {
     const filter_text = withTenantFirst(use.use.definition, condition);

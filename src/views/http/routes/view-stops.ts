@@ -53,7 +53,7 @@ export async function skipViewRecord(
     for (const view of [...others.map(({ topic }) => topic), name]) permit(call, MOVE, view);
   };
   await call.groupMonitor?.saved();
-  const isNew = await call.catalog().progress.skipInListener(viewKey(stream, name), record, authorize, others);
+  const isNew = await call.catalog().progress.skipInProxy(viewKey(stream, name), record, authorize, others);
   const reach = all_views ? { views: others.length + 1 } : {};
   if (isNew) call.log.info({ ...authorFields(call), stream, view: name, ...record, ...reach }, 'record skipped');
   return { offset: record.offset, ...reach };

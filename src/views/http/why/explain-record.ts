@@ -125,7 +125,7 @@ async function verdictLookup(
   history: readonly HistoryEntry[],
 ): Promise<(some: readonly Candidate[]) => Promise<WhyVerdict[]>> {
   const { call, view, partition, offset } = record;
-  const { skips } = await call.catalog().progress.listenerStops(viewKey(view.stream, view.name));
+  const { skips } = await call.catalog().progress.proxyStops(viewKey(view.stream, view.name));
   const isSkipped = skips.get(partition)?.includes(offset) === true;
   // SAFETY: the caller may read hidden fields in the base, but may forward the answer to the view's readers, who may
   // not.

@@ -1,5 +1,5 @@
 /**
- * Applies a view's filter to a chunk of batches from its base (source topic), outside the Kafka listener. It builds the
+ * Applies a view's filter to a chunk of batches from its base (source topic), outside the Kafka proxy. It builds the
  * filtered chunk, finds the first match, or explains one record. It uses the same worker task (a *pass*) as a
  * consumer's Fetch. `unjudged` is the part of the chunk that hasn't been evaluated yet.
  *

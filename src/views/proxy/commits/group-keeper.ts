@@ -16,7 +16,7 @@ import {
 import { type CommitOutcome, renewMsOf } from '../../../server/catalog/groups/start-rules.js';
 import type { MissingAcl } from '../../../api/capabilities.js';
 import type { StoredView } from '../../../server/catalog/views/view.js';
-import type { ListenerSettings } from '../../../config/listener-settings.js';
+import type { KafkaProxySettings } from '../../../config/kafka-proxy-settings.js';
 import { clientEntry } from '../../../config/name-patterns.js';
 import { BatchQueue } from '../../../core/batch-queue.js';
 import { PROCESS_CLOCK } from '../../../core/clock.js';
@@ -38,7 +38,7 @@ import { DueCommits } from './due-commits.js';
 import type { Member } from './membership.js';
 
 export interface KeeperOptions extends Pick<FilteringOptions, 'rangesOf' | 'grace' | 'onFault'> {
-  readonly settings: Pick<ListenerSettings, 'stream' | 'clients'>;
+  readonly settings: Pick<KafkaProxySettings, 'stream' | 'clients'>;
   readonly policies: Pick<Policies, 'withStarts' | 'lastKafkaTopics'>;
   /** Acts as Winnow's own principal, the one in `kafka.broker`. */
   readonly admin: Pick<TopicAdmin, 'offsetsOf' | 'offsetRetentionMinutes'>;

@@ -20,7 +20,7 @@
  * for the view. The first check uses the cached catalog, and the second uses the confirmed catalog.
  */
 import type { StoredView } from '../../../server/catalog/views/view.js';
-import type { ListenerSettings } from '../../../config/listener-settings.js';
+import type { KafkaProxySettings } from '../../../config/kafka-proxy-settings.js';
 import { isListed } from '../../../config/name-patterns.js';
 import type { FetchCall, ReadRight } from '../exchange.js';
 import type { ReaderOfTopic } from './selections.js';
@@ -50,7 +50,7 @@ export type FetchRoute = OpenRoute | ClosedRoute;
 export type Routes = ReadonlyMap<string, Route | ClosedRoute>;
 export type Gates = ReadonlyMap<string, FetchRoute>;
 
-type GateSettings = Pick<ListenerSettings, 'private_bases'>;
+type GateSettings = Pick<KafkaProxySettings, 'private_bases'>;
 
 /**
  * Applies the table above to one route. `right` is the reader's right on the topic that {@link topicToAuthorize}

@@ -6,7 +6,7 @@
  * Other replicas don't know that a view's reader keeps retrying a record here. So their readers at later offsets can
  * clear that stop from the catalog for about 2 s in each minute.
  */
-import type { ListenerStops, NotedReader } from '../../../server/catalog/catalog.js';
+import type { ProxyStops, NotedReader } from '../../../server/catalog/catalog.js';
 import type { Problem } from '../../../core/error-codes.js';
 import { PAUSE_MS, STOPS_AGE_MS_MAX, VIEW_STOP_HELD_MS } from '../../../core/limits/fetch-limits.js';
 import { faultText, type NamedFault, schemaMembers } from '../../../core/record/fault-advice.js';
@@ -56,7 +56,7 @@ export class GroupStops {
   #saved = new Map<number, Stop>();
   /** By partition: until when a reader of a view counts as waiting at the fault in `#met`. */
   readonly #heldUntilMs = new Map<number, number>();
-  #skips: ListenerStops['skips'] = new Map();
+  #skips: ProxyStops['skips'] = new Map();
   #readAtMs = -Infinity;
 
   constructor(reader: NotedReader, options: FilteringOptions) {
@@ -69,7 +69,7 @@ export class GroupStops {
     const { clock, policies } = this.#options;
     const nowMs = clock.nowMs();
     if (nowMs - this.#readAtMs < (this.#met.size + this.#saved.size > 0 ? PAUSE_MS : STOPS_AGE_MS_MAX)) return;
-    const { stuck, skips } = await policies.listenerStops(this.reader.group);
+    const { stuck, skips } = await policies.proxyStops(this.reader.group);
     this.#readAtMs = nowMs;
     this.#skips = skips;
     this.#saved = new Map(stuck.map(({ partition_id, offset, reason }) => [partition_id, { offset, reason }]));
@@ -131,7 +131,7 @@ export class GroupStops {
     if (isViewKey(this.reader.group))
       this.#heldUntilMs.set(partition_id, this.#options.clock.nowMs() + VIEW_STOP_HELD_MS);
     this.#met.set(partition_id, stop);
-    this.#options.groupMonitor.reportFault({ ...this.reader, fault: { partition_id, ...stop, byListener: true } });
+    this.#options.groupMonitor.reportFault({ ...this.reader, fault: { partition_id, ...stop, byProxy: true } });
   }
 
   /** Clears a stop at or before `lastOffset`: the group is past it, for example after an offset reset in Kafka. */

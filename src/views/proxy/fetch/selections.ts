@@ -9,7 +9,7 @@
 import type { NotedReader } from '../../../server/catalog/catalog.js';
 import type { StoredView } from '../../../server/catalog/views/view.js';
 import { type Problem, Refusal } from '../../../core/error-codes.js';
-import { LISTENER_GROUPS_KEPT } from '../../../core/limits/fetch-limits.js';
+import { PROXY_GROUPS_KEPT } from '../../../core/limits/fetch-limits.js';
 import { RecentlyUsed } from '../../../core/recently-used.js';
 import { isViewKey } from '../../../core/view-key.js';
 import { CATALOG_AWAY, type GraceViews } from '../../../server/run/groups/catalog-grace.js';
@@ -67,7 +67,7 @@ export const DEFAULT_CLIENT_ID: Problem = {
 
 export class Selections {
   readonly #options: FilteringOptions;
-  readonly #stops = new RecentlyUsed<GroupStops>(LISTENER_GROUPS_KEPT, Infinity);
+  readonly #stops = new RecentlyUsed<GroupStops>(PROXY_GROUPS_KEPT, Infinity);
 
   constructor(options: FilteringOptions) {
     this.#options = options;
@@ -137,7 +137,7 @@ export class Selections {
         Boolean(found?.entry.definition) || topics.hasGroupFilter(topic, reader.candidates ?? [reader.group]);
       if (isFiltered && reader.candidates !== undefined) return { is: 'problem', problem: DEFAULT_CLIENT_ID };
     }
-    if (found !== undefined && isFetched) groupMonitor.noteListenerRead(found.reader);
+    if (found !== undefined && isFetched) groupMonitor.noteProxyRead(found.reader);
     if (found !== undefined && found.entry.definition !== null) {
       const stops = this.#stopsOf(found.reader);
       await stops.refresh();

@@ -1,5 +1,5 @@
 /**
- * Filters fetches for the Kafka listener.
+ * Filters fetches for the Kafka proxy.
  *
  * - A *run* (`filter-run.ts`) is the work on one partition of one fetch. It takes one or more passes.
  * - A *pass* is a worker's walk over a run's batches. That run is its *owner*. The filters of other readers may go

@@ -1,4 +1,4 @@
-/** What the Kafka listener asks of the fetch filter, and what it gets back. */
+/** What the Kafka proxy asks of the fetch filter, and what it gets back. */
 import type { AbortedFrom, Marker } from '../../../connectors/kafka/client/fetched-batches.js';
 import type { Problem } from '../../../core/error-codes.js';
 import type { ResolvedEntry } from '../../../engine/scan/plan/plan-resolved.js';

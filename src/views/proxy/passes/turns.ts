@@ -1,5 +1,5 @@
 /**
- * Runs the Kafka listener's tasks on workers. A *turn* is the use of a worker for one task. Fetches wait for turns in
+ * Runs the Kafka proxy's tasks on workers. A *turn* is the use of a worker for one task. Fetches wait for turns in
  * the same fair queue as HTTP scans, which shares the workers among *shards*.
  *
  * Invariant: all fetches are one shard, so scans keep their share however many consumers there are. Filtering at the
@@ -41,7 +41,7 @@ function queueFor(units: number): FairSemaphore {
 
 export class Turns {
   readonly #options: TurnOptions;
-  /** Fetches wait here rather than fill the queues that scans need. The listener bounds how many there are. */
+  /** Fetches wait here rather than fill the queues that scans need. The proxy bounds how many there are. */
   readonly #queue = queueFor(FETCH_FILTER_TURNS_MAX);
   /** Lets only one task for each worker wait in `SHARD`, which is served in order of arrival. */
   readonly #byFilter: FairSemaphore;

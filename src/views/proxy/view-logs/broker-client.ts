@@ -81,7 +81,7 @@ export class BrokerClient {
     return this.#namesReplicas;
   }
 
-  /** Resolves when a connection may be used again. Throws a {@link BrokerFault} if the listener has stopped. */
+  /** Resolves when a connection may be used again. Throws a {@link BrokerFault} if the proxy has stopped. */
   async ready(connection = ''): Promise<void> {
     const signal = this.#stopped;
     const leftMs = this.#stateOf(connection).throttledUntilMs - this.#clock.nowMs();

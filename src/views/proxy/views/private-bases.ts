@@ -7,7 +7,7 @@
  * - A failure of Winnow's own client returns undefined, so it never closes a reader's connection.
  */
 import { addressText, type BrokerAddress } from '../../../config/broker-url.js';
-import type { ListenerSettings } from '../../../config/listener-settings.js';
+import type { KafkaProxySettings } from '../../../config/kafka-proxy-settings.js';
 import { isListed } from '../../../config/name-patterns.js';
 import type { Clock } from '../../../core/clock.js';
 import { JointRequests } from '../../../core/joint-requests.js';
@@ -25,7 +25,7 @@ export type Purpose = 'metadata' | 'offsets' | 'time';
 export type DescribedBases = ReadonlyMap<string | null, TopicMetadata>;
 
 export class PrivateBases {
-  readonly #settings: ListenerSettings;
+  readonly #settings: KafkaProxySettings;
   readonly #clock: Clock;
   readonly #onFailure: (reason: string) => void;
   readonly #cluster: Cluster;
@@ -36,7 +36,7 @@ export class PrivateBases {
   readonly #partitionCounts = new Map<string, number>();
   #isClosed = false;
 
-  constructor(settings: ListenerSettings, clock: Clock, onFailure: (reason: string) => void) {
+  constructor(settings: KafkaProxySettings, clock: Clock, onFailure: (reason: string) => void) {
     this.#settings = settings;
     this.#clock = clock;
     this.#onFailure = onFailure;

@@ -19,7 +19,7 @@ declare module '../../../engine/scan/task.js' {
   }
 }
 
-/** One turn of filtering fetched batches for the Kafka listener. */
+/** One turn of filtering fetched batches for the Kafka proxy. */
 export interface FetchTask extends Pick<SliceTask, 'control' | 'bounds'> {
   readonly kind: 'fetch';
   readonly jobs: readonly FetchJob[];

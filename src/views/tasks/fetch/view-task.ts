@@ -21,7 +21,7 @@ declare module '../../../engine/scan/task.js' {
   }
 }
 
-/** One turn of filling the listener's view logs. */
+/** One turn of filling the proxy's view logs. */
 export interface ViewTask extends Omit<FetchTask, 'kind' | 'jobs'> {
   readonly kind: 'views';
   readonly jobs: readonly ViewJob[];

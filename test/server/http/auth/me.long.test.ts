@@ -151,7 +151,7 @@ it.each([...new Set(['all', 'group', 'denied', ...fuzzSample(Object.keys(KEYS))]
   },
 );
 
-it("tells a key its grants as they were written, and the listener's address only if it may see groups", async () => {
+it("tells a key its grants as they were written, and the proxy's address only if it may see groups", async () => {
   expect((await clientOf('store').me()).info).toEqual({
     name: 'store',
     grants: { scopes: ['scan'], streams: ['ka*/or*s'], stores: ['data/kafka/orders/*'], brokers: [], permissions: [] },

@@ -162,7 +162,7 @@ it('an operation is told to its caller only', async () => {
   expect(JSON.parse(other.text)).toMatchObject({ code: 'conflict' });
 });
 
-it.each(['/v1/views', '/v1/views/eu'])('%s says what to configure if there is no Kafka listener', async (path) => {
+it.each(['/v1/views', '/v1/views/eu'])('%s says what to configure if there is no Kafka proxy', async (path) => {
   const problem = JSON.parse((await as('everything', 'GET', path)).text) as object;
   expect(problem).toMatchObject({ code: 'unsupported', detail: expect.stringContaining('kafka.listen') });
 });

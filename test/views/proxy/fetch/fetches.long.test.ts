@@ -216,13 +216,13 @@ describe('which filter applies', () => {
 });
 
 describe('a reply', () => {
-  it("has the broker's errors, and the listener's addresses", async () => {
+  it("has the broker's errors, and the proxy's addresses", async () => {
     const stage = await FetchStage.open();
     // Tag 1 names the current leader.
     stage.more = { error: 6, tags: [{ tag: 1, bytes: Buffer.from('000000020000000900', 'hex') }] };
     const reply = await stage.fetch([0]);
     expect(partitionsOf(reply)).toMatchObject([{ ...stage.more, records: Buffer.of() }]);
-    expect(reply['endpoints']).toEqual([{ nodeId: 2, host: 'listener', port: 9195, rack: 'r' }]);
+    expect(reply['endpoints']).toEqual([{ nodeId: 2, host: 'proxy', port: 9195, rack: 'r' }]);
   });
 
   it('ends a session that the client had with the broker', async () => {
@@ -328,10 +328,10 @@ describe('a fault', () => {
     await catalog.acknowledge(await stage.scene.page(), () => undefined);
     stage.logs = [batchOf('!x')];
     expect(await stage.read(0)).toEqual([[]]);
-    expect((await catalog.progress.listenerStops(GROUP)).stuck).toMatchObject([{ offset: 0, reason: 'malformed' }]);
+    expect((await catalog.progress.proxyStops(GROUP)).stuck).toMatchObject([{ offset: 0, reason: 'malformed' }]);
     stage.restart();
     expect(await stage.read(1)).toEqual([[1]]);
-    expect((await catalog.progress.listenerStops(GROUP)).stuck).toEqual([]);
+    expect((await catalog.progress.proxyStops(GROUP)).stuck).toEqual([]);
   });
 
   it("can't be skipped if it is damage", async () => {

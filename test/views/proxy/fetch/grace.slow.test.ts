@@ -84,7 +84,7 @@ describe('while the catalog is away', () => {
     const { views, stage } = await open(['!x']);
     const key = viewKey(GROUP.stream, 'ones');
     await views.consumer(JAVA, { ones: 0 }).poll();
-    await stage.scene.catalog.progress.skipInListener(key, { partition_id: 0, offset: 0 }, () => undefined);
+    await stage.scene.catalog.progress.skipInProxy(key, { partition_id: 0, offset: 0 }, () => undefined);
     stage.endPauses();
     await views.consumer(JAVA, { ones: 0 }).poll();
     stage.breakCatalog();

@@ -109,7 +109,7 @@ describe('a client without markers', () => {
     await consumer.polls(3);
     expect(views.asked, 'the broker is not asked again at once').toEqual([]);
     const record = { partition_id: 0, offset: 3 };
-    await stage.scene.catalog.progress.skipInListener(viewKey(GROUP.stream, 'ones'), record, () => undefined);
+    await stage.scene.catalog.progress.skipInProxy(viewKey(GROUP.stream, 'ones'), record, () => undefined);
     stage.endPauses();
     expect(await consumer.polls(3)).toEqual({ ones: [0, 4] });
     await views.putView('ones', savedOf('n == 1', 'pass'));

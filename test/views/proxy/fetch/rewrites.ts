@@ -1,4 +1,4 @@
-/** Reads each message of a fetch and writes it again, as the listener does when it has nothing to filter. */
+/** Reads each message of a fetch and writes it again, as the proxy does when it has nothing to filter. */
 import * as fetches from '../../../../src/views/proxy/fetch-messages.js';
 
 export const REWRITES: Record<string, (body: Buffer, version: number) => Uint8Array[]> = {

@@ -1,4 +1,4 @@
-/** What a share consumer sees, and what the listener lets the broker acquire (docs/contract/kafka-progress.md). */
+/** What a share consumer sees, and what the proxy lets the broker acquire (docs/contract/kafka-progress.md). */
 import { expect, it, vi } from 'vitest';
 import { GROUP } from '../../../support/catalog/catalog-scene.js';
 import { share, TOPIC } from './stage.js';
@@ -10,7 +10,7 @@ const ACKNOWLEDGED = {
 
 it('leaves rejected records acquired, and names no broker', async () => {
   const { fetch } = await share('.x.x.');
-  const reply = { endpoints: [{ host: 'listener', port: 9195 }] };
+  const reply = { endpoints: [{ host: 'proxy', port: 9195 }] };
   expect(await fetch(0)).toMatchObject({ seen: [[1, 3]], acquired: ['0-4'], reply });
   expect(await fetch(1, { forgotten: [{ ...TOPIC, partitions: [0] }] })).toMatchObject({ seen: [] });
   expect(await fetch(2)).toMatchObject({ seen: [] });

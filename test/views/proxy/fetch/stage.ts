@@ -207,7 +207,7 @@ export class FetchStage {
   }
 
   skip(offset: number): Promise<boolean | undefined> {
-    return this.scene.catalog.progress.skipInListener(GROUP, { partition_id: 0, offset }, () => undefined);
+    return this.scene.catalog.progress.skipInProxy(GROUP, { partition_id: 0, offset }, () => undefined);
   }
 
   pause(isPaused = true): Promise<unknown> {
@@ -275,7 +275,7 @@ export class FetchStage {
       isWaitingForMemory: () => false,
       release: () => undefined,
       spare: (bytes) => Math.min(bytes, this.spareBytes),
-      advertised: async (nodeId) => ({ host: 'listener', port: 9193 + nodeId }),
+      advertised: async (nodeId) => ({ host: 'proxy', port: 9193 + nodeId }),
       forward: async (body) => {
         this.forwarded.push(requests.read(Buffer.from(body), version));
         await this.whileBrokerWaits();

@@ -132,7 +132,7 @@ describe('a view', () => {
     const consumer = views.consumer(JAVA, { ones: 0, zeros: 0 });
     expect(await consumer.polls(2)).toEqual({ ones: [0], zeros: [] });
     const record = { partition_id: 0, offset: 1 };
-    await stage.scene.catalog.progress.skipInListener(viewKey(GROUP.stream, 'ones'), record, () => undefined);
+    await stage.scene.catalog.progress.skipInProxy(viewKey(GROUP.stream, 'ones'), record, () => undefined);
     stage.endPauses();
     await consumer.polls(1);
     expect(consumer.positions).toEqual({ ones: 3, zeros: 1 });
@@ -149,7 +149,7 @@ describe('a view', () => {
     }
     expect(stage.events.map(({ fault, isStuck }) => [fault.offset, isStuck])).toEqual([[1, true]]);
     const record = { partition_id: 0, offset: 1 };
-    await stage.scene.catalog.progress.skipInListener(viewKey(GROUP.stream, 'ones'), record, () => undefined);
+    await stage.scene.catalog.progress.skipInProxy(viewKey(GROUP.stream, 'ones'), record, () => undefined);
     stage.endPauses();
     expect(await first!.polls(1)).toEqual({ ones: [0, 2, 3] });
     expect(stage.events.at(-1)).toMatchObject({ fault: { offset: 4 }, isStuck: true });
@@ -172,7 +172,7 @@ describe('a view', () => {
       await views.putView('ones', filter);
       await views.learn();
       views.stage.endPauses();
-      return (await views.stage.scene.catalog.progress.listenerStops(viewKey(GROUP.stream, 'ones'))).stuck;
+      return (await views.stage.scene.catalog.progress.proxyStops(viewKey(GROUP.stream, 'ones'))).stuck;
     };
     await change('mode == "safe"');
     const consumer = views.consumer(JAVA, { ones: 0 });

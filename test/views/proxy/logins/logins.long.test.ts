@@ -204,7 +204,7 @@ describe('no request reaches the broker', () => {
   });
 });
 
-test("the listener doesn't start with a broken entry", async () => {
+test("the proxy doesn't start with a broken entry", async () => {
   const logins = plain('shop') + byCertificate('billing', 'missing');
   await expect(listen(await startBroker(), logins)).rejects.toThrow("missing.crt can't be read");
 });
@@ -240,10 +240,10 @@ describe('a changed file', () => {
   });
 
   test('counts for a connection whose handshake ends after it', async () => {
-    const { clientOf, change, port, listener } = await listen(await startBroker(), plain('billing'));
+    const { clientOf, change, port, proxy } = await listen(await startBroker(), plain('billing'));
     const socket = connect(port, HOST);
     await once(socket, 'connect');
-    await until(() => expect(listener.connections).toBe(1));
+    await until(() => expect(proxy.connections).toBe(1));
     await change('# nobody');
     expect(await whoIs(clientOf(billing, { socket }))).toBeUndefined();
   });

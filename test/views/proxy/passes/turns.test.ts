@@ -1,4 +1,4 @@
-/** The order in which the listener's tasks get a worker. */
+/** The order in which the proxy's tasks get a worker. */
 import { expect, it } from 'vitest';
 import { FairSemaphore } from '../../../../src/server/admission/fair-semaphore.js';
 import { LIVE_SHARD, type TurnOptions, Turns } from '../../../../src/views/proxy/passes/turns.js';

@@ -151,16 +151,16 @@ describe.each([
     });
 
     it('is refused above connections_max, until another has closed', async () => {
-      const { port, listener } = await listenTo(broker, { connections_max: '1' });
+      const { port, proxy } = await listenTo(broker, { connections_max: '1' });
       const first = new RawClient(port);
       expect([await first.ask('Fetch', 4), await new RawClient(port).ask('Fetch', 4)]).toEqual([HELLO, undefined]);
       first.socket.destroy();
-      await until(() => expect(listener.connections).toBe(0));
+      await until(() => expect(proxy.connections).toBe(0));
       expect(await new RawClient(port).ask('Fetch', 4)).toEqual(HELLO);
     });
 
     it('times out when silent or in the middle of a request, but not when idle or waiting for the broker', async () => {
-      const { port, listener, skipTime } = await listenTo(broker);
+      const { port, proxy, skipTime } = await listenTo(broker);
       let answer: (() => void) | undefined;
       broker.answers.JoinGroup = (request, socket) => void (answer = () => reply(socket, request, HELLO));
       const [idle, halfway, silent] = [new RawClient(port), new RawClient(port), new RawClient(port)];
@@ -169,7 +169,7 @@ describe.each([
       halfway.socket.write(int32(MIB));
       await until(() => {
         skipTime(30_000);
-        expect(listener.connections).toBe(2);
+        expect(proxy.connections).toBe(2);
       });
       answer!();
       await Promise.all([halfway.closed, silent.closed]);
@@ -184,7 +184,7 @@ describe.each([
       const client = new RawClient(stage.port);
       client.socket.pause();
       const replies = Promise.all([client.ask('Fetch', 4), client.ask('Fetch', 4)]);
-      await until(() => expect(stage.listener.heldBytes).toBe(LARGE.length + 4));
+      await until(() => expect(stage.proxy.heldBytes).toBe(LARGE.length + 4));
       return { ...stage, client, replies };
     }
 
@@ -209,7 +209,7 @@ describe.each([
       const client = new RawClient(stage.port);
       client.socket.pause();
       void client.ask('Fetch', 4);
-      await until(() => expect(stage.listener.heldBytes).toBe(LARGE.length + 4));
+      await until(() => expect(stage.proxy.heldBytes).toBe(LARGE.length + 4));
       await warnedInTime(stage, /client took longer/, 30_000);
     });
   });
@@ -262,14 +262,14 @@ describe.each([
 
     it.each([1, 3])('that never answers is let go with a client that sent %i requests', async (count) => {
       broker.answers.Fetch = () => undefined;
-      const { port, listener, skipTime } = await listenTo(broker);
+      const { port, proxy, skipTime } = await listenTo(broker);
       const client = new RawClient(port);
       for (let sent = 0; sent < count; sent += 1) void client.ask('Fetch', 4);
       await until(() => expect(broker.requests).toHaveLength(1));
       client.socket.destroy();
       await until(() => {
         if (count > 1) skipTime(30_000);
-        expect([listener.connections, broker.sockets.size]).toEqual([0, 0]);
+        expect([proxy.connections, broker.sockets.size]).toEqual([0, 0]);
       });
     });
   });
@@ -302,22 +302,22 @@ describe.each([
       let answer: (() => void) | undefined;
       broker.answers.Fetch = () => undefined;
       broker.answers.OffsetCommit = (request, socket) => void (answer = () => reply(socket, request, HELLO));
-      const { port, listener, warnings } = await listenTo(broker);
+      const { port, proxy, warnings } = await listenTo(broker);
       const [fetched, committed] = [new RawClient(port).ask('Fetch', 4), new RawClient(port).ask('OffsetCommit', 7)];
       await until(() => expect(broker.requests).toHaveLength(2));
-      const closed = listener.close(10_000);
+      const closed = proxy.close(10_000);
       expect(await fetched).toBeUndefined();
       answer!();
       await closed;
-      expect([await committed, listener.connections, warnings]).toEqual([HELLO, 0, []]);
+      expect([await committed, proxy.connections, warnings]).toEqual([HELLO, 0, []]);
     });
 
     it('ends a request that outlasts the grace period', async () => {
       broker.answers.JoinGroup = () => undefined;
-      const { port, listener } = await listenTo(broker);
+      const { port, proxy } = await listenTo(broker);
       const joined = new RawClient(port).ask('JoinGroup', 5);
       await until(() => expect(broker.requests).toHaveLength(1));
-      await listener.close(1);
+      await proxy.close(1);
       expect(await joined).toBeUndefined();
     });
   });

@@ -79,12 +79,12 @@ describe("a broker's port", () => {
     const nodeId = computed - first - 1;
     const [one] = await twoBrokers(nodeId, 100_000);
     const settings = { listen: `${HOST}:${first}`, ports: `100000=${listed}`, advertised_host: 'localhost' };
-    const { listener } = await listenTo(one, settings);
+    const { proxy } = await listenTo(one, settings);
     expect(await new RawClient(first).brokers()).toEqual({
       [nodeId]: `localhost:${computed}`,
       100_000: `localhost:${listed}`,
     });
-    await listener.close(0);
+    await proxy.close(0);
     one.nodes = new Map([...one.nodes].toReversed());
     await listenTo(one, settings);
     await until(async () => expect(await whoAnswers(computed)).toBe('one'));
@@ -144,7 +144,7 @@ describe("a broker's port", () => {
     expect([await new RawClient(port).brokers(), await whoAnswers(port)]).toEqual([{ 1: `${HOST}:${port}` }, 'one']);
   });
 
-  it("has the listener's host, even if the broker has the same port on another loopback address", async () => {
+  it("has the proxy's host, even if the broker has the same port on another loopback address", async () => {
     const [one] = await twoBrokers();
     const [port] = (await freePorts(1)) as [number];
     one.nodes = new Map([[1, port]]);
@@ -224,7 +224,7 @@ describe('SASL', () => {
   it("doesn't reset a refused client that still sends, and waits only briefly for it to close", async () => {
     const broker = await MockBroker.start();
     broker.password = 'secret';
-    const { port, listener } = await listenTo(broker);
+    const { port, proxy } = await listenTo(broker);
     const client = new RawClient(port);
     client.socket.allowHalfOpen = true;
     const ended = once(client.socket, 'end');
@@ -233,6 +233,6 @@ describe('SASL', () => {
     // A reset would answer the first write, and fail the second.
     for (const word of ['good', 'bye'])
       expect(await new Promise((done) => client.socket.write(word, done))).toBeFalsy();
-    await until(() => expect(listener.connections).toBe(0));
+    await until(() => expect(proxy.connections).toBe(0));
   });
 });

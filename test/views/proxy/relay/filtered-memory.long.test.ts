@@ -41,7 +41,7 @@ it("batches that grow stay within the bound while many clients don't read, and a
   const held: number[] = [];
   const stage = await listenTo(broker, { buffer_max: '1 MiB', clients: 'app=ones' }, async (call) => {
     const parts = await handle(call);
-    held.push(stage.listener.heldBytes, Buffer.concat(parts).length);
+    held.push(stage.proxy.heldBytes, Buffer.concat(parts).length);
     return parts;
   });
   const clients = Array.from({ length: 6 }, () => new RawClient(stage.port));
@@ -103,7 +103,7 @@ it('a wait for room is blamed on slow clients only if they hold more than the fe
   expect(memory.isScarce).toBe(false);
 });
 
-it("a question of the listener's own doesn't wait for the memory that its connection holds", async () => {
+it("a question of the proxy's own doesn't wait for the memory that its connection holds", async () => {
   const broker = await MockBroker.start();
   const empty = broker.answers.Metadata!;
   broker.answers.Fetch = () => new Uint8Array(MIB);

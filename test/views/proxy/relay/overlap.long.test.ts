@@ -28,7 +28,7 @@ function answerAll(): void {
   for (const answer of held.splice(0)) answer();
 }
 
-/** Another client's round trips give the listener time to send more, if it would. */
+/** Another client's round trips give the proxy time to send more, if it would. */
 async function expectHeld(port: number, count: number): Promise<void> {
   await until(() => expect(held.length).toBeGreaterThanOrEqual(count));
   const other = new RawClient(port);
@@ -95,31 +95,31 @@ it('serves clients whose requests and replies each fill buffer_max', async () =>
 it("holds one request and one reply for a client that doesn't read, until transfer_timeout", async () => {
   const large = Buffer.alloc(16 * MIB);
   broker.answers.Produce = (request, socket) => void held.push(() => reply(socket, request, large));
-  const { port, listener, skipTime, warnings } = await listenTo(broker);
+  const { port, proxy, skipTime, warnings } = await listenTo(broker);
   const client = new RawClient(port);
   client.socket.pause();
   void send(client, 2 * OVERLAPPING_MAX.relayed, 40_000);
   await expectHeld(port, OVERLAPPING_MAX.relayed);
   for (const answer of held.slice(0, 4)) answer();
-  await until(() => expect(listener.heldBytes).toBeGreaterThan(large.length));
+  await until(() => expect(proxy.heldBytes).toBeGreaterThan(large.length));
   await expectHeld(port, OVERLAPPING_MAX.relayed);
-  expect(listener.heldBytes).toBeLessThan(large.length + 41_000);
+  expect(proxy.heldBytes).toBeLessThan(large.length + 41_000);
   await until(() => {
     skipTime(30_000);
-    expect(listener.heldBytes).toBe(0);
+    expect(proxy.heldBytes).toBe(0);
   });
   expect(warnings).toEqual([expect.stringContaining('kafka.transfer_timeout')]);
 });
 
 it('answers at shutdown all that the broker has got, takes no more, and closes without a reset', async () => {
-  const { port, listener } = await listenTo(broker);
+  const { port, proxy } = await listenTo(broker);
   const client = new RawClient(port);
   const replies = send(client, 5);
   await expectHeld(port, 5);
-  const closed = listener.close(10_000);
+  const closed = proxy.close(10_000);
   onTestFinished(() => closed);
   const late = send(client, 3, 200_000);
-  await until(() => expect(listener.connections).toBe(1));
+  await until(() => expect(proxy.connections).toBe(1));
   answerAll();
   expect([await replies, await late]).toEqual([marksTo(5), [undefined, undefined, undefined]]);
   expect(client.socket.errored).toBeNull();
@@ -136,21 +136,21 @@ it('delivers the replies that came before the broker closed', async () => {
 });
 
 it('leaves memory to others while large requests wait behind slow ones', async () => {
-  const { port, listener } = await listenTo(broker, { buffer_max: '1 MiB' });
+  const { port, proxy } = await listenTo(broker, { buffer_max: '1 MiB' });
   const large = Buffer.alloc(400_000);
   const waiting = marksTo(3).map(async () => {
     const client = new RawClient(port);
     return (await Promise.all([send(client, 1), client.ask('CreateTopics', 2, large)]))[1]?.length;
   });
   await expectHeld(port, 3);
-  expect(listener.heldBytes).toBeLessThan(MIB / 2);
+  expect(proxy.heldBytes).toBeLessThan(MIB / 2);
   expect(await new RawClient(port).ask('CreateTopics', 2, large)).toHaveLength(large.length);
   answerAll();
   expect(await Promise.all(waiting)).toEqual(marksTo(3).map(() => large.length));
 });
 
 it("doesn't take a write that waits behind a slow one for a stall, while memory is scarce", async () => {
-  const { port, listener, skipTime, warnings } = await listenTo(broker);
+  const { port, proxy, skipTime, warnings } = await listenTo(broker);
   const client = new RawClient(port);
   const first = send(client, 1);
   await expectHeld(port, 1);
@@ -159,7 +159,7 @@ it("doesn't take a write that waits behind a slow one for a stall, while memory 
   await until(() => expect(client.socket.writableLength).toBe(0));
   const checks = vi.spyOn(Relay.prototype, 'checkProgress');
   onTestFinished(() => checks.mockRestore());
-  const giveBack = listener.pools.filtered.count(1024 * MIB);
+  const giveBack = proxy.pools.filtered.count(1024 * MIB);
   for (const ms of [0, 0, 3000, 3000]) {
     skipTime(ms);
     checks.mockClear();

@@ -1,4 +1,4 @@
-/** A mock broker, a client that sends raw requests, and a listener between them whose fetches pass unchanged. */
+/** A mock broker, a client that sends raw requests, and a proxy between them whose fetches pass unchanged. */
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { connect as connectTls, type ConnectionOptions, createServer as createTls, type TlsOptions } from 'node:tls';
@@ -14,7 +14,7 @@ import { Renewals } from '../../../../src/config/renewals.js';
 import { PROCESS_CLOCK } from '../../../../src/core/clock.js';
 import { type ApiName, APIS } from '../../../../src/connectors/kafka/protocol/apis.js';
 import type { FetchHandler, Reader } from '../../../../src/views/proxy/exchange.js';
-import { KafkaListener } from '../../../../src/views/proxy/kafka-listener.js';
+import { KafkaProxy } from '../../../../src/views/proxy/kafka-proxy.js';
 import { MessageMemory } from '../../../../src/views/proxy/message-memory.js';
 import { readRequest, replyBody, replyHeader, type Request } from '../../../../src/views/proxy/request.js';
 import type { FindsLostViews } from '../../../../src/views/proxy/views/lost-views.js';
@@ -90,7 +90,7 @@ export class MockBroker {
       return body.varint(0).int32(1).compactCount(0).noTags().finish();
     },
   };
-  /** What clients sent. The listener's own requests are left out. */
+  /** What clients sent. The proxy's own requests are left out. */
   readonly requests: Request[] = [];
   readonly sockets = new Set<Socket>();
   /** If set, anything but a login closes a connection that hasn't sent this password. */
@@ -176,7 +176,7 @@ export class RawClient {
 }
 
 export interface Stage {
-  readonly listener: KafkaListener;
+  readonly proxy: KafkaProxy;
   readonly port: number;
   readonly warnings: string[];
   /** Who each fetch was taken for. */
@@ -196,7 +196,7 @@ const NONE_LOST: FindsLostViews = {
 };
 
 /**
- * Overwrites each message when its memory is given back, as another connection would on a busy listener. Code that
+ * Overwrites each message when its memory is given back, as another connection would on a busy proxy. Code that
  * reads a message too late then fails in every test, and not only under load.
  */
 function spoilReleasedMessages(): void {
@@ -217,7 +217,7 @@ function spoilReleasedMessages(): void {
   onTestFinished(() => spy.mockRestore());
 }
 
-/** `settings` are keys of `[kafka]`. The test fails if the listener reports a fault of its own. */
+/** `settings` are keys of `[kafka]`. The test fails if the proxy reports a fault of its own. */
 export async function listenTo(
   broker: MockBroker,
   settings: Record<string, string> = {},
@@ -239,7 +239,7 @@ export async function listenTo(
   let skippedMs = 0;
   const config = loadConfig('', env);
   followBrokers(config, renewals);
-  const listener = await KafkaListener.open({
+  const proxy = await KafkaProxy.open({
     settings: config.kafka!,
     clock: { nowMs: () => PROCESS_CLOCK.nowMs() + skippedMs },
     handleFetch: async (call) => {
@@ -254,13 +254,13 @@ export async function listenTo(
     onFault: (fault) => faults.push(fault),
   });
   onTestFinished(async () => {
-    await listener.close(0);
-    await until(() => expect([listener.connections, listener.heldBytes]).toEqual([0, 0]));
+    await proxy.close(0);
+    await until(() => expect([proxy.connections, proxy.heldBytes]).toEqual([0, 0]));
     expect(faults).toEqual([]);
   });
   return {
-    listener,
-    port: portOf(listener.address),
+    proxy,
+    port: portOf(proxy.address),
     warnings,
     readers,
     reads,

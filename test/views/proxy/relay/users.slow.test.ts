@@ -1,4 +1,4 @@
-/** Whom the listener takes a connection for, and how many connections each user may have. */
+/** Whom the proxy takes a connection for, and how many connections each user may have. */
 import { describe, expect, it } from 'vitest';
 import { PROCESS_CLOCK } from '../../../../src/core/clock.js';
 import { METADATA, SASL_AUTHENTICATE, SASL_HANDSHAKE } from '../../../../src/connectors/kafka/protocol/messages.js';
@@ -158,11 +158,11 @@ describe('kafka.user_connections_max', () => {
   });
 
   it('makes room when a connection ends, and counts a second login on one connection once', async () => {
-    const { listener, logIn, logInAs } = await open({ user_connections_max: '1' });
+    const { proxy, logIn, logInAs } = await open({ user_connections_max: '1' });
     const first = await logIn('PLAIN', ['\0ann\0secret'], await logInAs('ann'));
     expect(await isOpen(first)).toBe(true);
     first.socket.destroy();
-    await until(() => expect(listener.connections).toBe(0));
+    await until(() => expect(proxy.connections).toBe(0));
     expect(await isOpen(await logInAs('ann'))).toBe(true);
   });
 

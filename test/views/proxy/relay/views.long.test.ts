@@ -164,7 +164,7 @@ describe('Metadata', () => {
     }
   });
 
-  it("keeps the view's name and id when asked by id, with the base's epochs and the listener's addresses", async () => {
+  it("keeps the view's name and id when asked by id, with the base's epochs and the proxy's addresses", async () => {
     const reply = await ask(kafka.METADATA, 12, { topics: [{ id: idOf(2) }] });
     expect(reply.topics).toMatchObject([{ name: 'eu', id: idOf(2) }]);
     expect(reply.topics[0]!.partitions.decode().map(({ leaderEpoch }) => leaderEpoch)).toEqual([100, 100, 100]);

@@ -1,5 +1,5 @@
 /**
- * A Kafka consumer that a test steers Fetch by Fetch. It talks to the listener over sockets, one for each broker, keeps
+ * A Kafka consumer that a test steers Fetch by Fetch. It talks to the proxy over sockets, one for each broker, keeps
  * its positions as a client library does, and decodes batches with kafkajs.
  */
 import { expect } from 'vitest';
@@ -14,7 +14,7 @@ import { MIB, portOf, RawClient } from '../relay/stage.js';
 export interface Library {
   readonly version: number;
   readonly software?: string;
-  /** True if the listener may send it progress markers. */
+  /** True if the proxy may send it progress markers. */
   readonly hidesMarkers: boolean;
   /** True if it lets the broker check its position in each Fetch. */
   readonly sendsLastEpoch?: true;
@@ -131,7 +131,7 @@ export class Consumer {
     }
   }
 
-  /** Shows the listener its group, on each connection that it fetches on. */
+  /** Shows the proxy its group, on each connection that it fetches on. */
   async nameGroup(key: string): Promise<void> {
     for (const { node } of this.places) await ask(await this.#connection(node), FIND_COORDINATOR, 2, { key });
   }

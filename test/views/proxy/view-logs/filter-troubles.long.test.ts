@@ -139,7 +139,7 @@ describe("when the workers can't keep up", () => {
     await isHeld;
     for (let round = 0; round < 40; round++) {
       base.write('ab', { padding: 50_000 });
-      // It needs no worker, and gives the listener time to fetch.
+      // It needs no worker, and gives the proxy time to fetch.
       await other.costOf([plain], () => other.write('a'), 1);
     }
     expect(base.bytesSent()).toBeLessThan(MIB);

@@ -39,7 +39,7 @@ function hold(isHeld: (name: string) => boolean) {
   return held;
 }
 
-/** Has the first Fetches of all readers reach the listener while the broker is slow with the login's Metadata. */
+/** Has the first Fetches of all readers reach the proxy while the broker is slow with the login's Metadata. */
 async function startTogether(readers: readonly Consumer[]) {
   const opened = vi.spyOn(ViewLogs.prototype, 'open');
   onTestFinished(() => opened.mockRestore());
@@ -52,7 +52,7 @@ async function startTogether(readers: readonly Consumer[]) {
   return { answers, checks, metadata: metadata.sessions.filter((one) => one === checks[0]!.session).length };
 }
 
-/** Returns the waits that the listener has given from now on, without those of 0. */
+/** Returns the waits that the proxy has given from now on, without those of 0. */
 function watchWaits(): () => unknown[] {
   const charge = vi.spyOn(Pace.prototype, 'charge');
   onTestFinished(() => charge.mockRestore());

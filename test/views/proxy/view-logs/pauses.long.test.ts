@@ -26,7 +26,7 @@ async function resultsOf(write: () => void): Promise<KeptResult[]> {
   return add.mock.calls.map(([result]) => result);
 }
 
-/** Resolves once the listener has the Fetch. */
+/** Resolves once the proxy has the Fetch. */
 async function sleep(reader: Consumer): Promise<{ readonly reply: Promise<Answer[]> }> {
   const wait = vi.spyOn(ViewRead.prototype, 'wait');
   const reply = reader.poll(SLEEPING);

@@ -1,4 +1,4 @@
-/** Random histories of a table go through the listener to tenants, who build their own tables from what arrives. */
+/** Random histories of a table go through the proxy to tenants, who build their own tables from what arrives. */
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterAll, describe, expect, it } from 'vitest';

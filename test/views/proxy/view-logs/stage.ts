@@ -119,7 +119,7 @@ export class Stage {
   env!: Record<string, string>;
   #skippedMs = 0;
   #bases = 0;
-  /** The listener's memory. A service with keys wouldn't show its gauges to this class. */
+  /** The proxy's memory. A service with keys wouldn't show its gauges to this class. */
   #pools: Parameters<FetchMetrics['watchPool']>[] = [];
 
   /** Runs for the tests of the enclosing `describe`. They fail if the service logs a fault of its own, or holds memory at the end. */

@@ -14,7 +14,7 @@ const stage = new FillingStage();
 /** Each of these holds a reader up until `opened` resolves. */
 type Obstacle = (base: Base, opened: Promise<void>) => void;
 
-/** Takes all of a pool as soon as the listener asks for some. */
+/** Takes all of a pool as soon as the proxy asks for some. */
 const fillBatches: Obstacle = (_, opened) => {
   const spy = vi.spyOn(BatchMemory.prototype, 'reserve').mockImplementation(async function (this: BatchMemory, bytes) {
     spy.mockRestore();

@@ -15,5 +15,5 @@ export const CLAUSES_MAX = 6;
 /** Limits payload size times a filter's probes, so that searching a malformed record takes tens of milliseconds. */
 export const OBVIOUS_SEARCH_BYTES_MAX = 8 * 1024 * 1024;
 
-/** Prefilters cached per program, one per set of filters that run together. The Kafka listener has few such sets. */
+/** Prefilters cached per program, one per set of filters that run together. The Kafka proxy has few such sets. */
 export const PREFILTERS_MAX = 64;

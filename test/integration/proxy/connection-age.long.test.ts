@@ -7,7 +7,7 @@ import { isWanted, Scene } from './scene.js';
 const HOST = '127.0.0.2';
 const MOVES = 6;
 
-/** Puts a balancer before the listener. Returns how many connections the listener has closed, by their client ids. */
+/** Puts a balancer before the proxy. Returns how many connections the proxy has closed, by their client ids. */
 async function listenWithAge(scene: Scene, clientIds: readonly string[]): Promise<Record<string, number>> {
   const moved = Object.fromEntries(clientIds.map((id) => [id, 0]));
   await scene.listen({

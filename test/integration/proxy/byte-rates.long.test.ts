@@ -11,7 +11,7 @@ import { spawnJavaProgram } from '../../support/kafka/java.js';
 import { KAFKA_VERSION, kafkaJars } from '../../support/kafka/kafka-broker.js';
 import { Scene, type Topic } from './scene.js';
 
-const FOLDER = 'test/integration/listener';
+const FOLDER = 'test/integration/proxy';
 /** The scene's records are larger than this on average. */
 const RECORD_BYTES = 100;
 const [RECORDS, RATE] = [2500, 50_000];

@@ -1,4 +1,4 @@
-/** A real client reaches the listener through relays that have other ports, as behind a NodePort. */
+/** A real client reaches the proxy through relays that have other ports, as behind a NodePort. */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { expect, it, onTestFinished } from 'vitest';

@@ -25,7 +25,7 @@ afterEach(() => void vi.unstubAllEnvs());
 async function configure(certified: readonly string[], keys: object = {}): Promise<string> {
   const [host, broker] = [new Host(), await MockBroker.start()];
   broker.nodes.set(2, broker.port).set(3, broker.port);
-  const { cert, key } = makeIdentity(host.root, 'listener', 2, certified);
+  const { cert, key } = makeIdentity(host.root, 'proxy', 2, certified);
   vi.stubEnv('NODE_EXTRA_CA_CERTS', cert);
   const lines = Object.entries({
     listen: `${HOST}:${(await freePorts(1))[0]}`,
@@ -100,7 +100,7 @@ it('both checks point to a forgotten kafka.advertised_host', async () => {
   ]);
 });
 
-it("winnow ui takes the service's file, and leaves the names out of its own listener", async () => {
+it("winnow ui takes the service's file, and leaves the names out of its own proxy", async () => {
   const ui = new UiProcess(['--no-open', '--config', await configure(['*.winnow.test'])]);
   onTestFinished(() => ui.stop().then(removeFolders));
   await ui.ready();

@@ -58,8 +58,8 @@ function connect(...where: ConstructorParameters<typeof Connection>): Connection
   return connection;
 }
 
-async function problemsOfCheck(listener: string): Promise<string> {
-  const { out } = await winnow(['kafka', 'check', listener, '--json', '--address', stage.scene.httpAddress]);
+async function problemsOfCheck(proxy: string): Promise<string> {
+  const { out } = await winnow(['kafka', 'check', proxy, '--json', '--address', stage.scene.httpAddress]);
   return JSON.parse(out).problems.join('\n');
 }
 

@@ -31,7 +31,7 @@ const READERS = {
   'java-848': ['java', { protocol: 'consumer' }],
   librdkafka: ['librdkafka', {}],
   'librdkafka-848': ['librdkafka', { protocol: 'consumer' }],
-  // A library whose name the listener doesn't know gets no progress markers.
+  // A library whose name the proxy doesn't know gets no progress markers.
   markerless: ['librdkafka', { software: 'unheard-of' }],
 } satisfies Record<string, [Library, Reading]>;
 type Reader = keyof typeof READERS;
@@ -170,7 +170,7 @@ it('a view loses and adds nothing while the cluster and its filter change', { ti
     for (const topic of ['__consumer_offsets', '__transaction_state']) await lead(topic, [3]);
   });
   await outlast(() => scene.brokers[2]!.kill());
-  await outlast(() => scene.killListener());
+  await outlast(() => scene.killProxy());
   await outlast(async () => {
     await Promise.all([startFirst(), scene.brokers[2]!.restart()]);
     await lead(base.name, [3, 1, 2]);

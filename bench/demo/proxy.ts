@@ -16,7 +16,7 @@ const PERCENT = 5;
 const VIEW = 'low-slots';
 
 /** Throws if the consumer receives other records than it should. */
-export async function showListener(count: number): Promise<void> {
+export async function showProxy(count: number): Promise<void> {
   fetchKafka();
   const missing = missingForKafka();
   if (missing !== '') throw new Error(`--broker can't start Kafka. ${missing}`);
@@ -33,11 +33,11 @@ export async function showListener(count: number): Promise<void> {
     );
     console.log("Kafka's Java consumer reads both. Only the address and the topic's name change.\n");
     const before = await stage.consume(stage.broker, 'orbit', 'alerts');
-    const after = await stage.consume(stage.listener, VIEW, 'alerts');
+    const after = await stage.consume(stage.proxy, VIEW, 'alerts');
     const rows = [
       ['bootstrap.servers', 'topic', 'records', 'bytes', 'committed offset'],
       rowOf(`${stage.broker} (Kafka)`, 'orbit', before),
-      rowOf(`${stage.listener} (Winnow)`, VIEW, after),
+      rowOf(`${stage.proxy} (Winnow)`, VIEW, after),
     ];
     console.log(`${aligned(rows, [0, 1]).join('\n')}\n`);
     if (before.records !== count || after.checksum !== expected.value || after.committedOffset !== count) {

@@ -1,7 +1,7 @@
 /**
- * Stores the records that an operator has skipped for groups that read through the Kafka listener
+ * Stores the records that an operator has skipped for groups that read through the Kafka proxy
  * (docs/contract/kafka-progress.md "Faults and large records"). Kafka stores these groups' offsets, so a skip can't
- * advance an offset. Instead, it permits the listener to drop that record if the filter can't evaluate it.
+ * advance an offset. Instead, it permits the proxy to drop that record if the filter can't evaluate it.
  */
 import { refuse } from '../../../core/error-codes.js';
 import { SKIPS_PER_GROUP_MAX } from '../../../core/limits/fetch-limits.js';
@@ -43,7 +43,7 @@ export async function saveSkip(
   await addSkip(sql, identity, record);
 }
 
-/** Lets the listener drop a record that isn't skipped yet, if it stops the filter now or later. */
+/** Lets the proxy drop a record that isn't skipped yet, if it stops the filter now or later. */
 export async function addSkip(sql: Sql, identity: number, record: PartitionOffset): Promise<void> {
   const { partition_id, offset } = record;
   const [last] = await sql.rows(
@@ -66,7 +66,7 @@ export async function addSkip(sql: Sql, identity: number, record: PartitionOffse
   await passFault(sql, identity, record);
 }
 
-/** Marks the listener's fault at this record as resolved, so that the group no longer counts as stuck there. */
+/** Marks the proxy's fault at this record as resolved, so that the group no longer counts as stuck there. */
 export async function passFault(sql: Sql, identity: number, { partition_id, offset }: PartitionOffset): Promise<void> {
   await sql.run(
     'UPDATE group_faults SET is_reset = 1 WHERE identity = ? AND partition_id = ? AND fault_offset = ? AND by_listener = 1',

@@ -1,4 +1,4 @@
-/** Writes sample messages from the definitions in Kafka's own jar, as a second opinion on the listener's layouts. */
+/** Writes sample messages from the definitions in Kafka's own jar, as a second opinion on the proxy's layouts. */
 import { RawWriter } from '../../support/kafka/raw-writer.js';
 import { covers, type Definition, type Field } from '../../support/kafka/kafka-definitions.js';
 

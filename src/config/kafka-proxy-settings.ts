@@ -1,4 +1,4 @@
-/** Reads the `kafka` section: the settings of the Kafka listener (docs/guides/kafka-listener.md). */
+/** Reads the `kafka` section: the settings of the Kafka proxy (docs/guides/kafka-listener.md). */
 import { isIPv6 } from 'node:net';
 import { isLoopback } from '../core/loopback.js';
 import { type BrokerAddress, type BrokerSettings, NOT_KAFKA, readAddress, readBrokerUrl } from './broker-url.js';
@@ -10,12 +10,12 @@ import { readServerTls, type ServerTls } from './tls-settings.js';
 
 export const NO_CATALOG = 'The Kafka listener takes its filters from a catalog. Set catalog.file or catalog.url.';
 
-/** The `kafka` settings. Those that only a running listener needs, such as `listen` and `ports`, are parsed here. */
-export interface ListenerSettings extends Omit<
+/** The `kafka` settings. Those that only a running proxy needs, such as `listen` and `ports`, are parsed here. */
+export interface KafkaProxySettings extends Omit<
   Settings['kafka'],
   'listen' | 'broker' | 'ports' | 'advertised_ports' | 'clients' | 'compression' | 'fetch_once' | `tls_${string}`
 > {
-  /** With port 0, the listener takes any free port, and also any free port for each broker. */
+  /** With port 0, the proxy takes any free port, and also any free port for each broker. */
   readonly listen: BrokerAddress;
   /**
    * Winnow's own login, to look up brokers and, with `fetch_once`, read views' source topics. Clients have their own.
@@ -23,7 +23,7 @@ export interface ListenerSettings extends Omit<
   readonly broker: BrokerSettings;
   /** Ports by node id. Any other broker gets the port of `listen` + 1 + its node id. */
   readonly ports: ReadonlyMap<number, number>;
-  /** Maps a port that the listener binds to the port advertised to clients. Other ports are advertised unchanged. */
+  /** Maps a port that the proxy binds to the port advertised to clients. Other ports are advertised unchanged. */
   readonly advertised_ports: ReadonlyMap<number, number>;
   /** `server_names`, if it is set. Brokers then have no ports of their own. */
   readonly serverNames?: ServerNames;
@@ -35,14 +35,14 @@ export interface ListenerSettings extends Omit<
   /** True if the source topics of views are fetched with the credentials of `broker`. `auto` is already resolved. */
   readonly fetch_once: boolean;
   readonly tls?: ServerTls;
-  /** True if anyone on the network reaches the broker through the listener. */
+  /** True if anyone on the network reaches the broker through the proxy. */
   readonly isOpen: boolean;
 }
 
 type Refuse = (key: string, fault: string) => undefined;
 
-/** Returns undefined if the listener is off. Adds to `faults` what is wrong. */
-export function readListener({ kafka, brokers }: Settings, faults: string[]): ListenerSettings | undefined {
+/** Returns undefined if the proxy is off. Adds to `faults` what is wrong. */
+export function readKafkaProxy({ kafka, brokers }: Settings, faults: string[]): KafkaProxySettings | undefined {
   const refuse: Refuse = (key, fault) => void faults.push(`kafka.${key}: ${fault}`);
   if (kafka.listen === '') return undefined;
   const listen =
@@ -143,7 +143,7 @@ function checkPrivateBases(
   );
 }
 
-function readPorts(entries: readonly string[], refuse: Refuse): ListenerSettings['ports'] {
+function readPorts(entries: readonly string[], refuse: Refuse): KafkaProxySettings['ports'] {
   const ports = new Map<number, number>();
   for (const entry of entries) {
     const [, nodeId = 0, port = 0] = /^(\d{1,10})=(\d{1,5})$/.exec(entry)?.map(Number) ?? [];
@@ -163,7 +163,7 @@ function readAdvertisedPorts(
   { advertised_ports: entries, server_names }: Settings['kafka'],
   bound: readonly number[],
   refuse: Refuse,
-): ListenerSettings['advertised_ports'] {
+): KafkaProxySettings['advertised_ports'] {
   const ports = new Map<number, number>();
   const fail = (fault: string): undefined => refuse('advertised_ports', fault);
   if (server_names !== '' && entries.length > 0) fail('remove it, and put :PORT at the end of kafka.server_names');
@@ -196,7 +196,7 @@ function readServerNames(
 }
 
 /** Reading everything takes an explicit `*`, so that a forgotten name never widens what a client gets. */
-function readClients(entries: readonly string[], refuse: Refuse): ListenerSettings['clients'] {
+function readClients(entries: readonly string[], refuse: Refuse): KafkaProxySettings['clients'] {
   const clients = new Map<string, string | null>();
   for (const entry of entries) {
     const [, clientId, filter] = /^([^=]+)=(.+)$/.exec(entry)?.map((part) => part.trim()) ?? [];

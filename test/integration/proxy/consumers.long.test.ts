@@ -1,4 +1,4 @@
-/** Unmodified consumers of four libraries read through the listener from a real broker. */
+/** Unmodified consumers of four libraries read through the proxy from a real broker. */
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
@@ -292,7 +292,7 @@ describe.each(testedKafkaVersions)('Kafka %s', (version) => {
     expect([first.consumer.records.length, second.records.length]).toEqual([1, 0]);
   });
 
-  it('lets a producer create a topic and write a transaction through the listener', async ({ onTestFinished }) => {
+  it('lets a producer create a topic and write a transaction through the proxy', async ({ onTestFinished }) => {
     const producer = KafkaClient.start(scene.address);
     onTestFinished(() => producer.stop());
     const [topic, records] = ['produced', scene.records('.x.')];

@@ -1,5 +1,5 @@
 /**
- * Random changes, lag, skips and resets, with Java's consumers behind the listener. `why` must agree with what they
+ * Random changes, lag, skips and resets, with Java's consumers behind the proxy. `why` must agree with what they
  * got.
  */
 import { afterAll, beforeAll, expect, it } from 'vitest';

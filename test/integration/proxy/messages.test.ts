@@ -1,4 +1,4 @@
-/** The listener's layouts against Kafka's definitions, in every version, and on damaged messages. */
+/** The proxy's layouts against Kafka's definitions, in every version, and on damaged messages. */
 import { describe, expect, it } from 'vitest';
 import { APIS_BY_KEY } from '../../../src/connectors/kafka/protocol/apis.js';
 import { groupsNamed, rewriteReply } from '../../../src/views/proxy/handling.js';
@@ -27,7 +27,7 @@ const kinds = (names: RegExp): typeof KINDS => KINDS.filter(({ name }) => names.
 const OUR_HOST = 'w'.repeat(130);
 const VIEW: ClusterView = { advertised: async (_, { port }) => ({ host: OUR_HOST, port: port + 100 }), noteTopic() {} };
 
-describe("the listener and Kafka's definitions", () => {
+describe("the proxy and Kafka's definitions", () => {
   it('agree on keys, newest versions and encodings', () => {
     for (const { key, name, version, isFlexible, label } of KINDS) {
       const { apiKey, flexibleVersions, validVersions } = definitions.get(`${name}Request`)!;

@@ -55,11 +55,11 @@ describe.each(['SSL', 'SASL_SSL'])('at a port with %s', (protocol) => {
     const service = await stage.scene.serve({ ...Object.fromEntries(variables), WINNOW_LOG_LEVEL: 'info' });
     onTestFinished(async () => void (await service.stop()));
     const check = async (user: string | undefined, ...flags: string[]): Promise<CheckReport & { code: number }> => {
-      const listener = urlOf(stage.scene.address, billing, user);
+      const proxy = urlOf(stage.scene.address, billing, user);
       const { code, out, error } = await winnow([
         'kafka',
         'check',
-        listener,
+        proxy,
         '--json',
         '--address',
         service.address,

@@ -1,10 +1,10 @@
-/** The Kafka listener (docs/guides/kafka-listener.md): accepts connections, gives each a relay, and shuts down. */
+/** The Kafka proxy (docs/guides/kafka-listener.md): accepts connections, gives each a relay, and shuts down. */
 import type { Socket } from 'node:net';
 import type { Audit } from '../../server/audit/audit.js';
 import { BrokenMessage } from '../../connectors/kafka/protocol/message-reader.js';
 import { addressText } from '../../config/broker-url.js';
 import type { CertifiedNames } from '../../config/certified-names.js';
-import type { ListenerSettings } from '../../config/listener-settings.js';
+import type { KafkaProxySettings } from '../../config/kafka-proxy-settings.js';
 import { followLoginsFile, type LoginTable } from '../../config/logins-file.js';
 import type { Renewals } from '../../config/renewals.js';
 import { BROKER_REPLY_BYTES_MAX } from '../../core/limits/broker-limits.js';
@@ -45,8 +45,8 @@ const USE_OAUTHBEARER =
   'sasl.login.callback.handler.class=software.amazon.msk.auth.iam.IAMOAuthBearerLoginCallbackHandler. ' +
   "Remove sasl.client.callback.handler.class, and set AWS_REGION to the cluster's region";
 
-export interface ListenerOptions {
-  readonly settings: ListenerSettings;
+export interface ProxyOptions {
+  readonly settings: KafkaProxySettings;
   readonly clock: Clock;
   readonly handleFetch: FetchHandler;
   /** Without it, no topic is a view. */
@@ -71,9 +71,9 @@ const CHECKS_PER_LIMIT = 8;
 /** A client id is cut to this length in the log. */
 const SHOWN_LENGTH_MAX = 256;
 
-export class KafkaListener {
+export class KafkaProxy {
   readonly handover: Handover;
-  private readonly options: ListenerOptions;
+  private readonly options: ProxyOptions;
   private readonly ports: Ports;
   private readonly discovery: Discovery;
   private readonly greet: Greet;
@@ -86,7 +86,7 @@ export class KafkaListener {
   private logins: LoginTable | undefined;
   private checks: NodeJS.Timeout | undefined;
 
-  private constructor(options: ListenerOptions) {
+  private constructor(options: ProxyOptions) {
     const { settings, clock, handleFetch, renewals } = options;
     const topicIds = new TopicIds(clock);
     this.options = options;
@@ -151,8 +151,8 @@ export class KafkaListener {
   }
 
   /** Throws if a TLS file or a configured port can't be used. The brokers needn't be up. */
-  static async open(options: ListenerOptions): Promise<KafkaListener> {
-    const listener = new KafkaListener(options);
+  static async open(options: ProxyOptions): Promise<KafkaProxy> {
+    const listener = new KafkaProxy(options);
     try {
       await listener.ports.open();
     } catch (thrown) {

@@ -33,7 +33,7 @@ it(
     writeFileSync(hosts, [BOOTSTRAP, ...NAMES].map((name) => `127.0.0.1 ${name}\n`).join(''));
     // Go asks the C library for a name only if it is told to.
     const env = { LD_PRELOAD: NSS_WRAPPER, NSS_WRAPPER_HOSTS: hosts, GODEBUG: 'netdns=cgo' };
-    const { cert, key } = makeIdentity(scene.folder, 'listener', 2, ['*.winnow.test']);
+    const { cert, key } = makeIdentity(scene.folder, 'proxy', 2, ['*.winnow.test']);
     const settings = {
       WINNOW_KAFKA_PORTS: '',
       WINNOW_KAFKA_SERVER_NAMES: 'broker-{node}.winnow.test',

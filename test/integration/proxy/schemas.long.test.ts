@@ -1,4 +1,4 @@
-/** Real consumers behind the listener, while a producer's schema evolves and the registry fails. Nobody intervenes. */
+/** Real consumers behind the proxy, while a producer's schema evolves and the registry fails. Nobody intervenes. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import kafkajs, { type Message } from 'kafkajs';

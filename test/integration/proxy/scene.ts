@@ -58,8 +58,8 @@ export class Scene {
   /** By node id, from 1 on. */
   readonly brokers: KafkaBroker[];
   readonly official: KafkaClient;
-  readonly folder = mkdtempSync(join(tmpdir(), 'winnow-listener-'));
-  /** The listener's own port, and those for nodes 1 to 3. */
+  readonly folder = mkdtempSync(join(tmpdir(), 'winnow-proxy-'));
+  /** The proxy's own port, and those for nodes 1 to 3. */
   readonly ports: readonly number[];
   readonly #options: KafkaBrokerOptions;
   readonly #drivers = new Map<Library, Driver>();
@@ -76,7 +76,7 @@ export class Scene {
     this.#options = options;
   }
 
-  /** Starts all but the listener. */
+  /** Starts all but the proxy. */
   static async start({ brokers = 1, settings = [], ...rest }: SceneOptions): Promise<Scene> {
     const options = { ...rest, settings: [...GROUP_SETTINGS, ...settings] };
     return Scene.on(await startKafkaBroker(options), options, brokers);
@@ -114,9 +114,9 @@ export class Scene {
     return new Winnow({ address: this.#service!.address });
   }
 
-  /** Starts the listener on the same ports and catalog as before. One that still runs is killed first. */
+  /** Starts the proxy on the same ports and catalog as before. One that still runs is killed first. */
   async listen(settings: Record<string, string> = {}, main?: string): Promise<void> {
-    await this.killListener();
+    await this.killProxy();
     this.#service = await this.serve(settings, main);
   }
 
@@ -132,7 +132,7 @@ export class Scene {
     return startService({ ...TEST_SETTINGS, ...FETCH_MODE, WINNOW_POOL_WORKERS: '2', ...own, ...settings }, [], main);
   }
 
-  /** Makes a certificate for the listener. Returns its file, and the settings that use it. */
+  /** Makes a certificate for the proxy. Returns its file, and the settings that use it. */
   certificate(): { ca: string; settings: Record<string, string> } {
     const [cert, key] = [join(this.folder, 'cert.pem'), join(this.folder, 'key.pem')];
     const request = 'req -x509 -newkey rsa:2048 -nodes -days 2 -subj /CN=winnow -addext subjectAltName=IP:127.0.0.1';
@@ -140,7 +140,7 @@ export class Scene {
     return { ca: cert, settings: { WINNOW_KAFKA_TLS_CERT: cert, WINNOW_KAFKA_TLS_KEY: key } };
   }
 
-  async killListener(): Promise<void> {
+  async killProxy(): Promise<void> {
     const service = this.#service;
     if (service === undefined) return;
     this.#service = undefined;
@@ -233,15 +233,15 @@ export class Scene {
     return consumer;
   }
 
-  /** Says what the consumers and the listener have done, for the message of a failure. */
+  /** Says what the consumers and the proxy have done, for the message of a failure. */
   storyOf(consumers: readonly Consumer[]): string {
     const lines = this.#service?.log().split('\n') ?? [];
     // The audit trail would crowd out the warnings.
     const log = lines.filter((line) => !line.includes('"msg":"read"')).slice(-LOG_LINES_SHOWN);
-    return [...consumers.map((consumer) => consumer.describe()), "The listener's log ends with:", ...log].join('\n');
+    return [...consumers.map((consumer) => consumer.describe()), "The proxy's log ends with:", ...log].join('\n');
   }
 
-  /** Waits until the consumers have received exactly `records`. A failure says what they and the listener have done. */
+  /** Waits until the consumers have received exactly `records`. A failure says what they and the proxy have done. */
   async expectReceived(consumers: readonly Consumer[], records: readonly ConsumedRecord[]): Promise<void> {
     const errors = (): string[] => consumers.flatMap((consumer) => consumer.errors);
     const story = (): string => this.storyOf(consumers);

@@ -1,4 +1,4 @@
-/** Real consumers read through the listener while it or the broker crashes, with logins, and from two brokers. */
+/** Real consumers read through the proxy while it or the broker crashes, with logins, and from two brokers. */
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { type Consumer, LIBRARIES, type Library } from '../../support/consumers/driver.js';
 import { testSuite } from '../../support/fuzz-mode.js';
@@ -74,12 +74,12 @@ describe.each(testSuite === 'nightly' ? OLDER : [NEWEST])('Kafka %s', { timeout:
 
   const BACKLOG = `x${'.'.repeat(40)}`.repeat(15);
 
-  it('loses nothing and widens nothing when the listener is killed under running consumers', async () => {
+  it('loses nothing and widens nothing when the proxy is killed under running consumers', async () => {
     const { topic, members } = await startReading();
     // The first kill meets waiting fetches, and the second meets consumers at work.
     for (const pattern of ['', BACKLOG]) {
       await scene.write(topic, pattern);
-      await scene.killListener();
+      await scene.killProxy();
       await scene.write(topic, '..x..x..');
       await scene.listen();
       await expectCaughtUp(topic, members);

@@ -1,4 +1,4 @@
-/** TLS on both sides of the listener, with mock brokers and certificates from openssl. */
+/** TLS on both sides of the proxy, with mock brokers and certificates from openssl. */
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -20,7 +20,7 @@ describe('TLS', () => {
     execFileSync('openssl', [...how.split(' '), '-out', tls_cert, '-keyout', tls_key], { stdio: 'ignore' });
     return { files: { tls_cert, tls_key }, pem: { cert: readFileSync(tls_cert), key: readFileSync(tls_key) } };
   }
-  const [ours, theirs] = [identity('listener'), identity('others')];
+  const [ours, theirs] = [identity('proxy'), identity('others')];
 
   it('works on both sides and all ports, and checks the certificates of clients', async () => {
     const broker = await MockBroker.start({ ...theirs.pem, ca: ours.pem.cert, requestCert: true });

@@ -17,7 +17,7 @@ const NAMED = settingsFor(['*.winnow.test', HOST], 'wildcard');
 
 afterAll(() => rmSync(folder, { recursive: true }));
 
-function settingsFor(hosts: readonly string[], commonName = 'listener') {
+function settingsFor(hosts: readonly string[], commonName = 'proxy') {
   const { cert, key } = makeIdentity(folder, commonName, 2, hosts);
   return { server_names: NAMES, tls_cert: cert, tls_key: key };
 }
@@ -83,8 +83,8 @@ describe("a broker's name", () => {
 
   it('leads to the same broker after a restart, before any client has asked for it', async () => {
     const [one] = await twoBrokers();
-    const { listener, port } = await listenTo(one, NAMED);
-    await listener.close(0);
+    const { proxy, port } = await listenTo(one, NAMED);
+    await proxy.close(0);
     await listenTo(one, { ...NAMED, listen: `${HOST}:${port}` });
     await until(async () => expect(await whoAnswers(clientOf(port, nameOf(2)))).toBe('2'));
     expect(one.requests.filter(({ name }) => name === 'Fetch')).toEqual([]);
@@ -116,11 +116,11 @@ describe("a broker's name", () => {
     const { port } = await listenTo(one, settings);
     expect(port).not.toBe(443);
     expect(await clientOf(port).brokers()).toEqual({ 1: `${nameOf(1)}:443`, 2: `${nameOf(2)}:443` });
-    const { listener } = await listenTo(one, { ...settings, advertised_host: 'kafka.winnow.test' });
-    expect(listener.address).toBe('kafka.winnow.test:443');
+    const { proxy } = await listenTo(one, { ...settings, advertised_host: 'kafka.winnow.test' });
+    expect(proxy.address).toBe('kafka.winnow.test:443');
   });
 
-  it.each([nameOf(1), HOST])("isn't given to a broker that advertises %s with the listener's port", async (host) => {
+  it.each([nameOf(1), HOST])("isn't given to a broker that advertises %s with the proxy's port", async (host) => {
     const broker = await MockBroker.start();
     const { port, warnings } = await listenTo(broker, NAMED);
     const usual = broker.answers.Metadata!;
