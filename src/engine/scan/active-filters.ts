@@ -34,17 +34,11 @@ import type { ChunkWanted } from '../source/log-chunk.js';
 import type { CompiledFilterEntry } from './compile/compile.js';
 import { addTo } from './counters.js';
 import { alwaysDrops } from './output.js';
-import {
-  countDropped,
-  type Ending,
-  FilterPager,
-  type FrameLocation,
-  type SliceContext,
-  type Taken,
-} from './pages/filter-pager.js';
-import type { ProgramActivity } from './program-activity.js';
+import { countDropped, type Ending, FilterPager, type FrameLocation, type Taken } from './pages/filter-pager.js';
+import { activityOf, type ProgramActivity } from './program-activity.js';
 import { FIRST_ROW, type ProgressTable, REJECTED_COUNT } from './progress-table.js';
 import { RowState } from './row-state.js';
+import type { Slice } from './slice-state.js';
 import type { FilterChange, OpenPageState } from './task.js';
 import { WaitingFilters } from './waiting-filters.js';
 
@@ -61,7 +55,7 @@ const NEAREST_RECORDS = 5;
 const NEAREST_BYTES = 6;
 const FARTHEST_RECORDS = 7;
 const FARTHEST_BYTES = 8;
-/** With its offset and position, these form the last record's *stamp*, by which a continuation recognizes it. */
+/** With its offset and position, these identify the last record in a continuation. */
 const LAST_FINGERPRINT = 9;
 const LAST_TIMESTAMP = 10;
 /** Those of RECORDS that weren't validated. */
@@ -75,7 +69,7 @@ export class ActiveFilters {
   activeCount = 0;
   private runningCount = 0;
   private readonly entries: readonly CompiledFilterEntry[];
-  private readonly context: SliceContext;
+  private readonly slice: Slice;
   private readonly activity: ProgramActivity;
   /** True if the program has yet to learn which filters are active. It is told only before it gets a record. */
   private isProgramStale = true;
@@ -88,23 +82,17 @@ export class ActiveFilters {
   private readonly leavingOut: number[] = [];
   private leavingOutcome: Outcome = 0;
 
-  /** `pages` are the reply pages that the previous slice left open. */
-  constructor(
-    entries: readonly CompiledFilterEntry[],
-    context: SliceContext,
-    activity: ProgramActivity,
-    table: ProgressTable,
-    pages: readonly OpenPageState[],
-  ) {
+  constructor(slice: Slice) {
+    const { entries, table } = slice;
     this.entries = entries;
-    this.context = context;
-    this.activity = activity;
+    this.slice = slice;
+    this.activity = activityOf(slice.evaluator);
     this.table = table;
     for (let row = FIRST_ROW; row < table.count; row++) {
       this.states.push(new RowState(row, table.examined(row)));
       if (table.isRunning(row)) this.runningCount += table.filterCountOf(row);
     }
-    for (const page of pages) this.states[table.rowOf(page.filter)]!.page = page;
+    for (const page of slice.state.pages) this.states[table.rowOf(page.filter)]!.page = page;
     this.waiting = new WaitingFilters(table, (row) => this.enter(this.states[row]!));
     this.pass[LAST_OFFSET] = -1;
     this.forgetBudgets();
@@ -190,7 +178,7 @@ export class ActiveFilters {
 
   /** Hands a match or a fault on the current record to the filter's pager, or to the sparse reply if it needs no page. */
   take(filter: number, outcome: Outcome, bytes: Uint8Array, frame: Frame, location: FrameLocation): Taken {
-    const { spec, sparse, counters } = this.context;
+    const { spec, sparse, counters } = this.slice;
     if (spec.listsMatches === true && verdictOf(outcome) === SELECTED) {
       // PERF: an own row and a page would cost more than finding the match. The filter's row will count this record as
       // rejected. A channel reports no row's counts, so only the metrics need correcting.
@@ -217,9 +205,9 @@ export class ActiveFilters {
   /** Notes that a filter rejects the current record for a reason, such as another codec. `passed` still counts it. */
   leaveOut(filter: number, outcome: Outcome, offset: number): void {
     const reason = reasonOf(outcome);
-    this.context.sparse?.noteLeftOut(filter, offset, reason);
+    this.slice.sparse?.noteLeftOut(filter, offset, reason);
     if (!this.leaveOutTogether(filter, outcome)) this.table.leaveOut(this.ownState(filter).row, reason);
-    addTo(this.context.counters.leftOut, REASON_NAMES[reason], 1);
+    addTo(this.slice.counters.leftOut, REASON_NAMES[reason], 1);
   }
 
   /**
@@ -235,7 +223,7 @@ export class ActiveFilters {
     pass[LAST_OFFSET] = frame.offset;
     pass[LAST_SEGMENT] = location.segment;
     pass[LAST_POSITION] = location.position;
-    this.context.leaderEpoch = location.origin.leaderEpoch;
+    this.slice.leaderEpoch = location.origin.leaderEpoch;
     pass[LAST_FINGERPRINT] = location.fingerprint;
     pass[LAST_TIMESTAMP] = frame.timestampHigh * 2 ** 32 + frame.timestampLow;
   }
@@ -251,7 +239,7 @@ export class ActiveFilters {
     pass[LAST_OFFSET] = offset;
     pass[LAST_SEGMENT] = location.segment;
     pass[LAST_POSITION] = location.position;
-    this.context.leaderEpoch = location.origin.leaderEpoch;
+    this.slice.leaderEpoch = location.origin.leaderEpoch;
   }
 
   /** Notes the bytes of a torn write just before `offset`. They are counted on the page that examines that record. */
@@ -270,7 +258,7 @@ export class ActiveFilters {
   /** Stops every running filter. */
   stopAll(ending: Ending): void {
     this.isProgramStale = true;
-    if (ending.stop === 'end_of_visible' && !ending.torn_bytes && !this.context.heldBack) this.stopWithoutPages();
+    if (ending.stop === 'end_of_visible' && !ending.torn_bytes && !this.slice.heldBack) this.stopWithoutPages();
     if (!this.isRunning) return;
     for (const state of this.ownStatesWhere(({ row }) => this.table.isRunning(row))) this.stop(state, ending);
   }
@@ -324,7 +312,7 @@ export class ActiveFilters {
 
   /** True if a filter's first match is in a page that is still open. Sparse scans don't send such pages early. */
   get holdsFirstMatch(): boolean {
-    return this.context.sparse === undefined && this.states.some(({ pager }) => pager?.holdsFirstMatch === true);
+    return this.slice.sparse === undefined && this.states.some(({ pager }) => pager?.holdsFirstMatch === true);
   }
 
   /** The total size of the open pages, in bytes. */
@@ -344,7 +332,7 @@ export class ActiveFilters {
   finish(codecCounts: ReadonlyMap<string, number>): void {
     this.settleAll();
     const { table, states } = this;
-    const { examined } = this.context.counters;
+    const { examined } = this.slice.counters;
     const examinedBy = ({ row, examinedBefore }: RowState): number => table.examined(row) - examinedBefore;
     // Count all filters like those of the shared row, and then add the difference of each row.
     const shared = table.sharedRow === undefined ? 0 : examinedBy(states[table.sharedRow]!);
@@ -392,7 +380,7 @@ export class ActiveFilters {
     for (const state of areMost ? [this.states[table.rowOf(filters[0]!)]!] : filters.map((one) => this.ownState(one))) {
       if (verdictOf(outcome) === FAULT) {
         this.settle(state);
-        countDropped(this.context, table, state.row, reasonOf(outcome), frame, location);
+        countDropped(this.slice, table, state.row, reasonOf(outcome), frame, location);
         this.noteCounted(state, frame);
       } else table.leaveOut(state.row, reasonOf(outcome));
     }
@@ -437,13 +425,7 @@ export class ActiveFilters {
     if (state.pager !== undefined) return state.pager;
     const { row, page = null } = state;
     state.page = undefined;
-    return (state.pager = new FilterPager(
-      row,
-      this.entries[this.table.filterOf(row)]!,
-      this.context,
-      this.table,
-      page,
-    ));
+    return (state.pager = new FilterPager(row, this.entries[this.table.filterOf(row)]!, this.slice, this.table, page));
   }
 
   private hasExamined({ row, isActive, settledRecords }: RowState): boolean {
@@ -458,7 +440,7 @@ export class ActiveFilters {
   /** Adds what the row's filters rejected since it was settled last. */
   private settle(state: RowState): void {
     if (!state.isActive) return;
-    const { pass, table, context } = this;
+    const { pass, table, slice } = this;
     const { row } = state;
     const records = pass[RECORDS]! - state.settledRecords;
     if (records <= 0 && pass[LAST_OFFSET]! < table.wantsFrom(row)) return;
@@ -470,7 +452,7 @@ export class ActiveFilters {
     }
     state.settledRecords = pass[RECORDS]!;
     state.settledBytes = pass[BYTES]!;
-    const { counters } = context;
+    const { counters } = slice;
     const filterCount = table.filterCountOf(row);
     counters.rejected += records * filterCount;
     counters.bytesExamined += bytes * filterCount;
@@ -482,8 +464,8 @@ export class ActiveFilters {
 
   /** At the end of a sparse scan, stops the filters that are reported in the shared summary instead of in a page. */
   private stopWithoutPages(): void {
-    const { table, context } = this;
-    const { sparse, spec, frontier, pageHints } = context;
+    const { table, slice } = this;
+    const { sparse, spec, frontier, pageHints } = slice;
     if (sparse === undefined) return;
     for (const filter of pageHints?.keys() ?? []) this.ownState(filter);
     this.settleAll();
@@ -511,7 +493,7 @@ export class ActiveFilters {
     const { pass, table } = this;
     const { row } = state;
     if (state.isActive || !table.isRunning(row)) return;
-    const { budgets } = this.context;
+    const { budgets } = this.slice;
     this.setActive(state, true);
     state.settledRecords = pass[RECORDS]!;
     state.settledBytes = pass[BYTES]!;

@@ -51,13 +51,13 @@ export interface ControlOptions {
   readonly deadlineAtMs: number;
   readonly bounds: SliceBounds;
   /** Defaults to RECORDS_BETWEEN_CHECKS. Tests check more often. */
-  readonly recordsBetweenChecks?: number;
+  readonly recordsBetweenChecks?: number | undefined;
   /**
    * Called when a slice has used up one of its bounds. Returns true if the next slice may follow at once, because no
    * task needs the worker yet and there is nothing to send. `isInTime` is true if the time bound isn't used up.
    * Defaults to never.
    */
-  readonly mayGoOn?: (isInTime: boolean) => boolean;
+  readonly mayGoOn?: ((isInTime: boolean) => boolean) | undefined;
   /**
    * Called at every check once a slice has gone past its records or bytes. Returns true to end the slice there, rather
    * than at the next multiple of those bounds. Defaults to never.

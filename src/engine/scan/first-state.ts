@@ -8,19 +8,9 @@ import { identifySegment, openCursor } from './open-segment.js';
 import { ProgressTable, type RowStart } from './progress-table.js';
 import { isInChunks } from './scan-loop.js';
 import type { SliceSources } from './slice-sources.js';
-import type { RefusedFilter } from './sparse-slice.js';
+import type { SliceStart } from './slice-state.js';
 import { checkStartTimes, findStarts, firstMark, givenFrontier, isBelow } from './start.js';
-import type { ScanCursorState, ScanState } from './task.js';
-
-/** What a slice takes over from the slice before, apart from the progress table. */
-export type GivenState = Omit<ScanState, 'changes' | 'table'>;
-
-export interface SliceStart {
-  readonly state: GivenState;
-  readonly table: ProgressTable;
-  /** Only in the first slice. */
-  readonly refused?: RefusedFilter[];
-}
+import type { ScanCursorState } from './task.js';
 
 interface FirstStateDeps {
   readonly sources: SliceSources;
@@ -47,7 +37,7 @@ export function createFirstState(scan: CompiledScan, deps: FirstStateDeps): Slic
   for (const { filter } of refused) table.stop(table.rowOf(filter));
   const hinted =
     seeksLast || isInChunks(scan.spec) ? undefined : findHintedPosition(deps, scan, starts, lowest, opened);
-  const state: GivenState = {
+  const state: SliceStart['state'] = {
     cursor: {
       phase: seeksLast ? 'locate' : 'scan',
       ...(hinted ?? { segment: 0, mark: firstMark(scan.spec) }),

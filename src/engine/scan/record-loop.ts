@@ -7,38 +7,29 @@
  */
 import type { FrameTable } from '../../core/kernel.js';
 import { NO_REASON, reasonOf, REJECTED, SCHEMA_PENDING, verdictOf } from '../../core/record/verdict.js';
-import type { Program } from '../filter/compiled/program.js';
 import { Frame } from '../segment/frame.js';
 import { type CursorMark, startMark } from '../source/cursor-place.js';
 import { CURSOR_FRAME, type CursorStatus } from '../source/cursor-status.js';
-import type { FrameCursor } from '../source/frame-cursor.js';
 import { ROWS_UNLIMITED } from '../source/frame-rows.js';
 import { fingerprintOf } from '../source/files/record-stamps.js';
 import type { SegmentSource } from '../source/segment-source.js';
 import type { BlockJumps } from './columns/block-jumps.js';
 import { ANY_FILTER } from './columns/block-pruner.js';
-import { type CheckResult, CHECK_GO_ON, type SliceControl } from './control.js';
-import type { FrameLocation, SliceContext } from './pages/filter-pager.js';
+import { type CheckResult, CHECK_GO_ON } from './control.js';
+import type { FrameLocation } from './pages/filter-pager.js';
 import type { ActiveFilters } from './active-filters.js';
 import type { SegmentBlocks } from './columns/segment-blocks.js';
-import type { ScanCursorState } from './task.js';
+import type { Slice } from './slice-state.js';
 
 /** A slice's reads of a file begin with this size, at which a system call costs about as much as its copy. */
 const FILE_READ_BYTES_MIN = 16 * 1024;
-
-export interface RecordLoopDeps {
-  readonly program: Program;
-  readonly activeFilters: ActiveFilters;
-  readonly context: SliceContext;
-  readonly control: SliceControl;
-  readonly cursor: FrameCursor;
-}
 
 /** No segment, or no offset. */
 export const NONE = -1;
 
 export class RecordLoop {
-  private readonly deps: RecordLoopDeps;
+  private readonly slice: Slice;
+  private readonly activeFilters: ActiveFilters;
   /** The last visible record so far, while it is being located. Its offset is NONE before the first. */
   readonly last: { segment: number; offset: number; readonly mark: CursorMark };
   cursorStatus: CursorStatus = CURSOR_FRAME;
@@ -60,11 +51,13 @@ export class RecordLoop {
   private segment = 0;
   private isFile = false;
 
-  constructor(deps: RecordLoopDeps, last: ScanCursorState['last']) {
-    this.deps = deps;
-    this.place = { segment: 0, position: 0, fingerprint: 0, origin: deps.cursor.origin };
-    this.isStamped = deps.context.spec.log?.stamps !== undefined;
-    const { until } = deps.context.spec;
+  constructor(slice: Slice, activeFilters: ActiveFilters) {
+    const { last } = slice.state.cursor;
+    this.slice = slice;
+    this.activeFilters = activeFilters;
+    this.place = { segment: 0, position: 0, fingerprint: 0, origin: slice.cursor.origin };
+    this.isStamped = slice.spec.log?.stamps !== undefined;
+    const { until } = slice.spec;
     this.until = until === undefined ? null : new Until(until);
     this.last = { segment: 0, offset: NONE, ...last, mark: { ...(last?.mark ?? startMark()) } };
   }
@@ -76,7 +69,7 @@ export class RecordLoop {
    */
   begin(segment: number, source: SegmentSource, isChunk: boolean): void {
     this.segment = segment;
-    const { isRestricted = false, segments } = this.deps.context.spec;
+    const { isRestricted = false, segments } = this.slice.spec;
     this.place.segment = isChunk || (isRestricted && 'inline' in segments[segment]!.place) ? NONE : segment;
     this.isFile = source.resident === null;
     this.setReadAhead();
@@ -84,7 +77,8 @@ export class RecordLoop {
 
   /** Moves the filters up to the cursor, even across offsets that have no record. */
   reach(): void {
-    const { cursor, activeFilters } = this.deps;
+    const { activeFilters } = this;
+    const { cursor } = this.slice;
     this.place.position = cursor.framePosition;
     activeFilters.reach(cursor.reachedOffset, this.place);
   }
@@ -94,7 +88,8 @@ export class RecordLoop {
    * the last filter stops.
    */
   run(isLocating: boolean): CheckResult {
-    const { control, cursor, activeFilters } = this.deps;
+    const { activeFilters } = this;
+    const { control, cursor } = this.slice;
     const { frame } = cursor;
     for (;;) {
       const blocks = this.blocks !== null && cursor.nextPosition >= this.blocks.idleUntil ? this.blocks : null;
@@ -125,14 +120,16 @@ export class RecordLoop {
    * between. Otherwise, whether a scan reports damage in those records would depend on where its slices end.
    */
   private endBeforeUnwanted(): void {
-    const { cursor, control, activeFilters } = this.deps;
+    const { activeFilters } = this;
+    const { cursor, control } = this.slice;
     const { waiting } = activeFilters;
     if (cursor.unpacks && !waiting.waitsForTime && waiting.nextStart > cursor.firstReturnedOffset) control.endSlice();
   }
 
   /** Offers the current record to every active filter, or just to `only` if the columns rule out all the others. */
   private examine(only: number): void {
-    const { activeFilters, program, cursor, control, context } = this.deps;
+    const { activeFilters, slice } = this;
+    const { program, cursor, control } = slice;
     const { frame, bytes } = cursor;
     activeFilters.admit(frame);
     if (this.until?.isReached(frame.timestampHigh, frame.timestampLow) === true && activeFilters.activeCount > 0) {
@@ -145,8 +142,8 @@ export class RecordLoop {
       program.begin(bytes, payloadStart, payloadEnd, headersStart, headersEnd, marks, frame);
       const { candidates } = program;
       const count = only === ANY_FILTER ? program.select() : Number(activeFilters.isActive(only));
-      if (only === ANY_FILTER && program.ruledOut > 0) context.counters.skippedByPrefilter += taking;
-      else context.counters.skippedByIndex += taking - count;
+      if (only === ANY_FILTER && program.ruledOut > 0) slice.counters.skippedByPrefilter += taking;
+      else slice.counters.skippedByIndex += taking - count;
       this.isQuiet = count === 0;
       if (count > 1) control.allowForCandidates(count);
       for (let at = 0; at < count; at += 1) {
@@ -175,12 +172,12 @@ export class RecordLoop {
   /** The next slice offers the current record to this filter, and not to those that have judged it. */
   private leaveUnjudged(filter: number): void {
     this.isMidRecord = true;
-    this.deps.activeFilters.leaveUnjudged(filter);
+    this.activeFilters.leaveUnjudged(filter);
   }
 
   private awaitSchema(filter: number): void {
     this.awaitsSchema = true;
-    this.deps.control.endSlice();
+    this.slice.control.endSlice();
     this.leaveUnjudged(filter);
   }
 
@@ -190,7 +187,8 @@ export class RecordLoop {
    * record has to be read.
    */
   private jump(blocks: SegmentBlocks, jumps: BlockJumps): boolean {
-    const { activeFilters, cursor, control } = this.deps;
+    const { activeFilters } = this;
+    const { cursor, control } = this.slice;
     const { waiting } = activeFilters;
     const { rows, row } = jumps;
     if (waiting.waitsForTime) return false;
@@ -225,9 +223,9 @@ export class RecordLoop {
 
   /** On entering a block, restores the read size that jumps had lowered. Pruning is slow, so check the clock soon. */
   private resetReadSize(): void {
-    this.deps.cursor.rows.most = ROWS_UNLIMITED;
+    this.slice.cursor.rows.most = ROWS_UNLIMITED;
     this.setReadAhead();
-    this.deps.control.checkSoon();
+    this.slice.control.checkSoon();
   }
 
   /**
@@ -236,7 +234,8 @@ export class RecordLoop {
    * records tend to come together, and at a record that is ruled out.
    */
   private skipRejected(): boolean {
-    const { activeFilters, program, cursor, control, context } = this.deps;
+    const { activeFilters, slice } = this;
+    const { program, cursor, control } = slice;
     const { table, next: from } = cursor.rows;
     const ahead = cursor.rowsAhead;
     if (table === null || ahead === 0) return false;
@@ -251,8 +250,8 @@ export class RecordLoop {
     control.countFrames(bytes, count);
     const evaluated = program.evaluatedInSkipping;
     const skipped = activeFilters.activeCount * count - evaluated;
-    if (program.ruledOut > 0) context.counters.skippedByPrefilter += skipped;
-    else context.counters.skippedByIndex += skipped;
+    if (program.ruledOut > 0) slice.counters.skippedByPrefilter += skipped;
+    else slice.counters.skippedByIndex += skipped;
     this.noteFrame();
     activeFilters.passed(cursor.frame, this.place, count, bytes, program.unvalidated);
     if (evaluated > 0) control.countEvaluations(evaluated);
@@ -262,13 +261,13 @@ export class RecordLoop {
 
   /** Points `place` at the current frame. */
   private noteFrame(): void {
-    const { cursor } = this.deps;
+    const { cursor } = this.slice;
     this.place.position = cursor.framePosition;
     if (this.isStamped) this.place.fingerprint = fingerprintOf(cursor.bytes, cursor.frame);
   }
 
   private noteLast(): void {
-    const { cursor } = this.deps;
+    const { cursor } = this.slice;
     this.last.segment = this.segment;
     this.last.offset = cursor.frame.offset;
     cursor.saveFrame(this.last.mark);
@@ -279,7 +278,8 @@ export class RecordLoop {
    * Only reads from a file and the prefilter heed it.
    */
   private setReadAhead(): void {
-    const { cursor, control, activeFilters } = this.deps;
+    const { activeFilters } = this;
+    const { cursor, control } = this.slice;
     const worth = activeFilters.estimateBytesToRead(cursor.averageFrameBytes);
     // The time bound may end the slice at any record. The next slice then rereads the bytes that were read ahead.
     const likely = this.isFile ? Math.max(FILE_READ_BYTES_MIN, control.bytes >>> 1) : Infinity;

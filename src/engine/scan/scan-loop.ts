@@ -17,25 +17,17 @@ import { type CursorMark, startMark } from '../source/cursor-place.js';
 import { CURSOR_DAMAGED, CURSOR_SKIPPED, CURSOR_TORN } from '../source/cursor-status.js';
 import type { ChunkWanted, LogChunk } from '../source/log-chunk.js';
 import type { SegmentSource } from '../source/segment-source.js';
+import type { ActiveFilters } from './active-filters.js';
 import { type CheckResult, CHECK_CANCELLED, CHECK_DEADLINE, CHECK_GO_ON } from './control.js';
 import { type DamageLocation, damageProblem } from './damage-problem.js';
 import { openCursor } from './open-segment.js';
-import { NONE, RecordLoop, type RecordLoopDeps } from './record-loop.js';
-import { SegmentBlocks, type SliceColumns } from './columns/segment-blocks.js';
+import { NONE, RecordLoop } from './record-loop.js';
+import { SegmentBlocks } from './columns/segment-blocks.js';
 import type { ScanSpec } from './plan/spec.js';
+import type { Slice } from './slice-state.js';
 import { firstMark, isBelow } from './start.js';
 import type { OpenedSegment, ScanCursorState } from './task.js';
 import { type OpenTransaction, openTransactionProblem, TransactionOutcomes } from './transaction-outcomes.js';
-
-export interface PassDeps extends RecordLoopDeps {
-  /** Opens the segment at an index of the request; the pass closes it. */
-  openSegment(index: number): SegmentSource;
-  /** The current chunk of the log, if the scan reads from a broker. */
-  readonly chunk: LogChunk | undefined;
-  /** The log's first offset. Before the slice began, filters that were behind it were moved up to it. */
-  readonly logStart: number;
-  readonly columns: SliceColumns | undefined;
-}
 
 const SPARSE_SCAN_CANCELLED: Problem = {
   code: 'unavailable',
@@ -52,10 +44,11 @@ const SPARSE_SCAN_LATE: Problem = {
 /** The `CursorMark.ordinal` for resuming inside a batch whose first records were read already. */
 const INSIDE_A_BATCH = 1;
 
-export class ScanPass {
+export class ScanLoop {
   /** Set if damage, or a transaction of unknown outcome, was found after some filter had examined a record. */
   damage: Problem | undefined;
-  private readonly deps: PassDeps;
+  private readonly slice: Slice;
+  private readonly activeFilters: ActiveFilters;
   private readonly records: RecordLoop;
   private readonly transactions: TransactionOutcomes;
   private phase: ScanCursorState['phase'];
@@ -76,23 +69,26 @@ export class ScanPass {
   /** How many stored bytes the filters' budgets still allow. Infinity until a chunk has been read. */
   private nextChunkBytesMax = Infinity;
 
-  constructor(deps: PassDeps, state: ScanCursorState) {
-    this.deps = deps;
-    this.isInChunks = isInChunks(deps.context.spec);
-    this.chunk = deps.chunk;
+  constructor(slice: Slice, activeFilters: ActiveFilters) {
+    const state = slice.state.cursor;
+    this.slice = slice;
+    this.activeFilters = activeFilters;
+    slice.findOpenSource = (segment) => (segment === this.segment ? this.source : null);
+    this.isInChunks = isInChunks(slice.spec);
+    this.chunk = slice.task.chunk;
     this.opened = state.opened;
     this.phase = state.phase;
     this.segment = state.segment;
     this.mark = { ...state.mark };
     // The cursor is shared by all scans of a worker, so it still describes a batch of another scan.
-    deps.cursor.origin.leaderEpoch = deps.context.leaderEpoch = state.leaderEpoch ?? -1;
-    deps.cursor.origin.isLogAppendTime = false;
-    this.records = new RecordLoop(deps, state.last);
-    this.transactions = new TransactionOutcomes(deps.context.spec.segments, (index) =>
-      this.opened[index] ? deps.openSegment(index) : undefined,
+    slice.cursor.origin.leaderEpoch = slice.leaderEpoch;
+    slice.cursor.origin.isLogAppendTime = false;
+    this.records = new RecordLoop(slice, activeFilters);
+    this.transactions = new TransactionOutcomes(slice.spec.segments, (index) =>
+      this.opened[index] ? slice.sources.take(index, this.opened[index]) : undefined,
     );
     // No filter is active while the last record is being located.
-    if (this.phase === 'scan') deps.activeFilters.gather(this.mark.previousOffset);
+    if (this.phase === 'scan') activeFilters.gather(this.mark.previousOffset);
   }
 
   /**
@@ -122,8 +118,8 @@ export class ScanPass {
       mark,
       opened,
       last: last.offset === NONE ? null : last,
-      frontier: this.deps.context.frontier,
-      leaderEpoch: this.deps.context.leaderEpoch,
+      frontier: this.slice.frontier,
+      leaderEpoch: this.slice.leaderEpoch,
     };
   }
 
@@ -133,7 +129,7 @@ export class ScanPass {
     const from = this.mark.previousOffset + 1;
     // A broker can tell where its log ends, so the search for the last record begins there.
     if (this.phase === 'locate' && from === 0) return { offset: Infinity, isLast: true, bytesMax: Infinity };
-    return { ...this.deps.activeFilters.wantedFrom(from), bytesMax: this.nextChunkBytesMax };
+    return { ...this.activeFilters.wantedFrom(from), bytesMax: this.nextChunkBytesMax };
   }
 
   /** True if the slice ended at a record whose schema has to be fetched. */
@@ -143,7 +139,7 @@ export class ScanPass {
 
   /** True while some filter has not stopped. */
   get isRunning(): boolean {
-    return this.deps.activeFilters.isRunning;
+    return this.activeFilters.isRunning;
   }
 
   private get needsChunk(): boolean {
@@ -155,7 +151,7 @@ export class ScanPass {
    * Returns false when the slice is over.
    */
   private readSegment(): boolean {
-    const { cursor } = this.deps;
+    const { cursor } = this.slice;
     const skippedBefore = cursor.skippedBytes;
     const check = this.records.run(this.phase === 'locate');
     if (check !== CHECK_GO_ON) {
@@ -184,7 +180,7 @@ export class ScanPass {
 
   /** No segment can be opened: a chunk must be fetched, or the log has ended. Returns false when the slice is over. */
   private handleNoSegment(): boolean {
-    const check = this.deps.control.check();
+    const check = this.slice.control.check();
     if (check !== CHECK_GO_ON) {
       this.stopFiltersOn(check);
       return false;
@@ -199,8 +195,8 @@ export class ScanPass {
    * scan fails instead where its caller should repeat it as a whole, which saves a page for each of its many filters.
    */
   private stopFiltersOn(check: CheckResult): void {
-    const { activeFilters, context } = this.deps;
-    const isSparse = context.sparse !== undefined;
+    const { activeFilters, slice } = this;
+    const isSparse = slice.sparse !== undefined;
     if (check === CHECK_CANCELLED) {
       if (isSparse) throw new Refusal(SPARSE_SCAN_CANCELLED);
       activeFilters.stopAll({ stop: 'cancelled' });
@@ -212,8 +208,8 @@ export class ScanPass {
 
   /** The next slice reads the current record again if some filter has yet to judge it. */
   private markWhereToResume(): void {
-    if (this.records.isMidRecord) this.deps.cursor.saveFrame(this.mark);
-    else this.deps.cursor.saveNext(this.mark);
+    if (this.records.isMidRecord) this.slice.cursor.saveFrame(this.mark);
+    else this.slice.cursor.saveNext(this.mark);
   }
 
   /**
@@ -221,7 +217,7 @@ export class ScanPass {
    * Otherwise the next slice would tell a filter that starts at `first` that it missed the remaining deleted offsets.
    */
   private get isBeforeLogStart(): boolean {
-    return this.deps.cursor.reachedOffset + 1 < this.deps.logStart;
+    return this.slice.cursor.reachedOffset + 1 < this.slice.logStart;
   }
 
   /**
@@ -229,32 +225,34 @@ export class ScanPass {
    * while the caller read its segments. The slice then ends, and the next slice counts the missed offsets.
    */
   private get hasLogStartMoved(): boolean {
-    const { context, logStart } = this.deps;
-    return this.phase === 'scan' && (context.spec.segments[this.segment]?.logStart ?? 0) > logStart;
+    const { slice } = this;
+    const { logStart } = slice;
+    return this.phase === 'scan' && (slice.spec.segments[this.segment]?.logStart ?? 0) > logStart;
   }
 
   /** Opens the next segment that may contain wanted records. Returns false if there is none. */
   private openNextSegment(): boolean {
     if (this.needsChunk) return false;
-    const { cursor, context, program } = this.deps;
+    const { slice } = this;
+    const { cursor, program } = slice;
     const lowestWanted = this.findLowestWantedOffset();
     this.skipUnwantedSegments(lowestWanted);
     const opened = this.opened[this.segment] ?? null;
     if (opened === null || this.hasLogStartMoved) return false;
 
-    const source = this.deps.openSegment(this.segment);
+    const source = slice.sources.take(this.segment, opened);
     this.source = source;
     this.records.begin(this.segment, source, this.isInChunks);
     const isCommitted = this.transactions.judgeOf(this.segment, source);
-    openCursor(cursor, context.spec, this.segment, source, opened, this.mark, lowestWanted, isCommitted);
+    openCursor(cursor, slice.spec, this.segment, source, opened, this.mark, lowestWanted, isCommitted);
     cursor.prefilter = program.prefilterFor();
     this.records.blocks = this.createColumnBlocks(source, opened);
-    context.frontier = Math.max(context.frontier, cursor.announcedOffset);
+    slice.frontier = Math.max(slice.frontier, cursor.announcedOffset);
     return true;
   }
 
   private skipUnwantedSegments(lowestWanted: number): void {
-    const { segments } = this.deps.context.spec;
+    const { segments } = this.slice.spec;
     while (this.segment < segments.length && this.maySkipSegment(lowestWanted)) {
       // If the skipped segment's end is known, advance the offset to it, so that the skip isn't mistaken for a gap.
       const lastOffset = (segments[this.segment]!.endsBefore ?? 0) - 1;
@@ -268,23 +266,25 @@ export class ScanPass {
    */
   private maySkipSegment(lowestWanted: number): boolean {
     if (!this.opened[this.segment]) return true;
-    const { context, activeFilters } = this.deps;
-    const segment = context.spec.segments[this.segment]!;
+    const { slice, activeFilters } = this;
+    const segment = slice.spec.segments[this.segment]!;
     const isAfterLastRecord = this.mark.previousOffset + 1 === segment.endsBefore && activeFilters.someHasExamined;
     return !isAfterLastRecord && isBelow(segment, lowestWanted);
   }
 
   /** Returns the column blocks of the segment just opened. Null if it can't have columns, and in the `locate` phase. */
   private createColumnBlocks(source: SegmentSource, opened: OpenedSegment): SegmentBlocks | null {
-    const { columns, context, cursor } = this.deps;
+    const { slice } = this;
+    const { columns, cursor } = slice;
     if (columns === undefined || this.phase === 'locate') return null;
-    const keyed = columns.keyed(context.spec, this.segment, source, opened);
+    const keyed = columns.keyed(slice.spec, this.segment, source, opened);
     return keyed ? new SegmentBlocks(columns, keyed, cursor, this.mark, source.length) : null;
   }
 
   /** Closes a fully read segment or chunk. The next one continues after its last offset. */
   private leaveSegment(): void {
-    const { cursor, activeFilters } = this.deps;
+    const { activeFilters } = this;
+    const { cursor } = this.slice;
     const { chunk, mark } = this;
     cursor.saveNext(mark);
     this.closeSegment();
@@ -313,11 +313,6 @@ export class ScanPass {
     this.mark = { position: 0, ordinal: INSIDE_A_BATCH, previousOffset };
   }
 
-  /** Returns this segment's source if it is the open one. Opening the file again would take a dozen system calls. */
-  findOpenSource(segment: number): SegmentSource | null {
-    return segment === this.segment ? this.source : null;
-  }
-
   private closeSegment(): void {
     if (this.source === null) return;
     this.source.close();
@@ -326,7 +321,8 @@ export class ScanPass {
 
   /** The cursor stepped over bytes without records. `tornBytes` of them were left by a crash, and pages report those. */
   private handleGap(tornBytes: number): void {
-    const { control, cursor, activeFilters } = this.deps;
+    const { activeFilters } = this;
+    const { control, cursor } = this.slice;
     control.noteSkip();
     if (this.phase === 'locate' || tornBytes <= 0) return;
     const nextOffset = Math.max(cursor.reachedOffset + 1, cursor.options.firstOffset ?? 0);
@@ -335,8 +331,8 @@ export class ScanPass {
 
   /** No visible record is left. The log ends in `tornBytes` of an unfinished record. */
   private handleEndOfLog(tornBytes: number): void {
-    const { context, activeFilters } = this.deps;
-    context.frontier = Math.max(context.frontier, this.mark.previousOffset);
+    const { slice, activeFilters } = this;
+    slice.frontier = Math.max(slice.frontier, this.mark.previousOffset);
     if (this.phase === 'locate') this.beginScanPhase();
     else activeFilters.stopAll({ stop: 'end_of_visible', torn_bytes: tornBytes });
   }
@@ -346,10 +342,10 @@ export class ScanPass {
    * last stable offset. Otherwise the scan fails, because it would hide the remaining records for ever.
    */
   private handleOpenTransaction(open: OpenTransaction): void {
-    const { context, activeFilters } = this.deps;
-    const { segments, search } = context.spec;
+    const { slice, activeFilters } = this;
+    const { segments, search } = slice.spec;
     if (this.phase === 'locate' || (!segments.at(-1)!.sealed && search === undefined && !open.seen.isDamaged)) {
-      if (this.phase === 'scan') context.heldBack = open.seen.lastOffset + 1 - open.offset;
+      if (this.phase === 'scan') slice.heldBack = open.seen.lastOffset + 1 - open.offset;
       return this.handleEndOfLog(0);
     }
     this.damage = openTransactionProblem(open);
@@ -359,7 +355,7 @@ export class ScanPass {
 
   /** Ends the `locate` phase. Moves back to the last record, or further back if another filter starts earlier. */
   private beginScanPhase(): void {
-    const { activeFilters, context } = this.deps;
+    const { activeFilters, slice } = this;
     const { last } = this.records;
     const hasFoundLast = last.offset !== NONE;
     this.phase = 'scan';
@@ -367,7 +363,7 @@ export class ScanPass {
       activeFilters.startAtLast(hasFoundLast ? last.offset : 0);
       const allStartAtLast = hasFoundLast && this.findLowestWantedOffset() >= last.offset;
       this.segment = allStartAtLast ? last.segment : 0;
-      this.mark = allStartAtLast ? { ...last.mark } : firstMark(context.spec);
+      this.mark = allStartAtLast ? { ...last.mark } : firstMark(slice.spec);
     } else {
       activeFilters.startAtLast(hasFoundLast ? last.offset : Math.max(this.chunk.end - 1, 0));
       this.requestChunkAfter(this.findLowestWantedOffset() - 1);
@@ -376,7 +372,8 @@ export class ScanPass {
   }
 
   private handleDamage(): void {
-    const { cursor, activeFilters, context } = this.deps;
+    const { activeFilters, slice } = this;
+    const { cursor } = slice;
     cursor.saveNext(this.mark);
     // Ignore the damage if all filters that wanted this segment have stopped. A new slice would skip the segment, and
     // the reply must not depend on where slices end.
@@ -389,14 +386,14 @@ export class ScanPass {
       position: cursor.damagePosition,
       ...(this.mark.previousOffset < 0 ? {} : { offset_before: this.mark.previousOffset }),
     };
-    const problem = damageProblem(context.spec.segments[this.segment]!, cursor.fault, this.source!, place);
+    const problem = damageProblem(slice.spec.segments[this.segment]!, cursor.fault, this.source!, place);
     if (!activeFilters.someHasExamined) throw new Refusal(problem);
     activeFilters.breakOff({ stop: 'corrupt', fault: { reason: problem.code, ...place } });
     this.damage = problem;
   }
 
   private findLowestWantedOffset(): number {
-    return this.deps.activeFilters.lowestWanted(OFFSET_MAX);
+    return this.activeFilters.lowestWanted(OFFSET_MAX);
   }
 }
 

@@ -158,7 +158,7 @@ export interface ScanCursorState {
   readonly last: { readonly segment: number; readonly offset: number; readonly mark: CursorMark } | null;
   /** Highest offset known so far, −1 if none. */
   readonly frontier: number;
-  /** As `SliceContext.leaderEpoch`. */
+  /** As `Slice.leaderEpoch`. */
   readonly leaderEpoch?: number | undefined;
 }
 

@@ -37,6 +37,11 @@ const LIST_START = /^"records"\s*:\s*\[\s*\{/;
 const LIST_START_BYTES = 64;
 const LIST_GUESSES_MAX = 4;
 
+/** The decoded body, or the task with which a worker decodes it. `segmentBuffer` is absent if it was read in place. */
+type Reading = ({ readonly body: unknown } | { readonly task: BodyTask }) & {
+  readonly segmentBuffer?: Buffer | undefined;
+};
+
 /** With `knownFilters`, a list of filters that the caller has sent before isn't parsed, or counted in the size. */
 export async function decodeBody(
   bytes: Buffer,
@@ -50,29 +55,49 @@ export async function decodeBody(
     const sender = { identity: caller?.identity, isMsgpack };
     const found = knownFilters?.find(bytes, sender);
     const filtersHint = knownFilters && { known: found?.range };
-    const inPlace = isMsgpack ? readMsgpackInPlace(bytes, filtersHint) : undefined;
-    if (inPlace !== undefined) {
-      knownFilters?.resolve(inPlace, bytes, sender, found);
-      return inPlace;
-    }
-    const parts = partsAround(bytes, found?.range);
-    const unknownBytes = bytes.length - (found?.range.length ?? 0);
-    const mayBeList = isMsgpack || parts.some(seemsJsonList);
-    const bufferPerByte = mayBeList ? BUFFER_PER_LIST_BYTE : parts.some(mayHaveBase64) ? BUFFER_PER_BASE64_BYTE : 0;
-    const segmentBuffer = bufferPerByte > 0 ? bodyMemory.take(Math.ceil(unknownBytes * bufferPerByte)) : undefined;
-    const task: BodyTask = { kind: 'body', bytes, isMsgpack, room: segmentBuffer, filtersHint };
-    const needsWorker = isMsgpack || unknownBytes >= (mayBeList ? WORKER_LIST_BYTES_MIN : WORKER_SEGMENTS_BYTES_MIN);
-    let body = needsWorker ? undefined : readJsonIfCheap(task, unknownBytes);
-    if (body === undefined) body = await runner.parseBody(task, shard, disconnected);
+    const reading = chooseReader(bytes, isMsgpack, filtersHint, bodyMemory);
+    const body = 'task' in reading ? await runner.parseBody(reading.task, shard, disconnected) : reading.body;
     knownFilters?.resolve(body, bytes, sender, found);
-    bodyMemory.giveBack(bytes);
-    gatherSegments(body, segmentBuffer, bodyMemory);
+    if ('segmentBuffer' in reading) {
+      bodyMemory.giveBack(bytes);
+      gatherSegments(body, reading.segmentBuffer, bodyMemory);
+    }
     return body;
   } catch (thrown) {
     // After any other failure, don't return the memory to the pool: a worker being killed may still write to it.
     if (thrown instanceof Refusal && ['invalid_request', 'too_large'].includes(thrown.code)) bodyMemory.release();
     throw thrown;
   }
+}
+
+/**
+ * Tries the readers, cheapest first. Each one that gives up leaves the body to the next:
+ * 1. MessagePack that can be read in place, without copying its segments
+ * 2. the fast JSON reader, if the body is short or mostly a known list of filters
+ * 3. the ordinary JSON reader, which is several times slower and skips nothing, if the body is small
+ * 4. a worker
+ */
+function chooseReader(
+  bytes: Buffer,
+  isMsgpack: boolean,
+  filtersHint: BodyTask['filtersHint'],
+  memory: BodyMemory,
+): Reading {
+  const inPlace = isMsgpack ? readMsgpackInPlace(bytes, filtersHint) : undefined;
+  if (inPlace !== undefined) return { body: inPlace };
+  const parts = partsAround(bytes, filtersHint?.known);
+  const unknownBytes = bytes.length - (filtersHint?.known?.length ?? 0);
+  const mayBeList = isMsgpack || parts.some(seemsJsonList);
+  const bufferPerByte = mayBeList ? BUFFER_PER_LIST_BYTE : parts.some(mayHaveBase64) ? BUFFER_PER_BASE64_BYTE : 0;
+  const segmentBuffer = bufferPerByte > 0 ? memory.take(Math.ceil(unknownBytes * bufferPerByte)) : undefined;
+  if (!isMsgpack && unknownBytes < (mayBeList ? WORKER_LIST_BYTES_MIN : WORKER_SEGMENTS_BYTES_MIN)) {
+    const workBytesMax = unknownBytes < WORKER_BODY_BYTES_MIN ? WORKER_BODY_BYTES_MIN : SMALL_BODY_BYTES_MAX;
+    const body = readJsonFast(bytes, new SegmentArena(segmentBuffer), filtersHint, workBytesMax);
+    if (body !== undefined) return { body, segmentBuffer };
+    if (bytes.length <= SMALL_BODY_BYTES_MAX)
+      return { body: new SegmentArena(segmentBuffer).takeSegments(readJsonBody(bytes)), segmentBuffer };
+  }
+  return { task: { kind: 'body', bytes, isMsgpack, room: segmentBuffer, filtersHint }, segmentBuffer };
 }
 
 function checkType(bytes: Buffer, isMsgpack: boolean): void {
@@ -103,15 +128,6 @@ function seemsJsonList(bytes: Buffer): boolean {
     if (LIST_START.test(bytes.toString('latin1', at, at + LIST_START_BYTES))) return true;
   }
   return false;
-}
-
-/** Returns undefined if a worker must read the body. */
-function readJsonIfCheap({ bytes, room: segmentBuffer, filtersHint }: BodyTask, unknownBytes: number): unknown {
-  const workBytesMax = unknownBytes < WORKER_BODY_BYTES_MIN ? WORKER_BODY_BYTES_MIN : SMALL_BODY_BYTES_MAX;
-  const body = readJsonFast(bytes, new SegmentArena(segmentBuffer), filtersHint, workBytesMax);
-  // The ordinary reader is several times slower, and skips nothing.
-  if (body !== undefined || bytes.length > SMALL_BODY_BYTES_MAX) return body;
-  return new SegmentArena(segmentBuffer).takeSegments(readJsonBody(bytes));
 }
 
 /**

@@ -22,66 +22,23 @@ import {
   SCHEMA_PENDING,
   TOO_LARGE,
 } from '../../../core/record/verdict.js';
-import type { EvaluationLimits } from '../../filter/ir.js';
 import type { BatchOrigin } from '../../segment/batch.js';
-import type { FrameFormat } from '../../segment/formats.js';
 import type { Frame } from '../../segment/frame.js';
-import { writeContinuation, type ContinuationHint } from '../../../api/continuation.js';
+import { writeContinuation } from '../../../api/continuation.js';
 import type { StopName } from '../../../core/stop-names.js';
 import type { PageFault } from '../../../api/page.js';
-import type { ScanBudgets } from '../budgets.js';
 import { bindingOf } from '../compile/binding.js';
 import type { CompiledFilterEntry } from '../compile/compile.js';
 import { runBytes } from './plain-page.js';
-import type { Counter } from '../count/counter.js';
 import { addTo } from '../counters.js';
-import { type FactsOfFault, faultMembers } from '../fault-detail.js';
-import type { FilterHints } from '../hints/scan-hint.js';
-import { type MatchPrinter, Output } from '../output.js';
-import type { PageBuffers } from './page-buffers.js';
+import { faultMembers } from '../fault-detail.js';
+import { Output } from '../output.js';
 import { writePage } from './page-encode.js';
-import { OpenPage, type PageBatches, replyBytesOf } from './page.js';
+import { OpenPage, replyBytesOf } from './page.js';
 import { type CountColumn, DROPPED, MATCHED, type ProgressTable, type Row, UNEVALUATED } from '../progress-table.js';
 import type { ScanSpec } from '../plan/spec.js';
-import type { SparseReply } from '../sparse-reply.js';
-import type { FilterChange, FilterPolicy, OpenPageState, PageOut, SliceCounters } from '../task.js';
-
-/** State shared by all pagers of a slice. */
-export interface SliceContext {
-  readonly spec: ScanSpec;
-  readonly limits: EvaluationLimits;
-  readonly budgets: ScanBudgets;
-  readonly frameFormat: FrameFormat;
-  readonly batches: PageBatches;
-  readonly signingKey: Uint8Array;
-  readonly counters: SliceCounters;
-  /** Finished pages of this slice, in the order they closed. */
-  readonly pages: PageOut[];
-  readonly buffers: PageBuffers;
-  /** Set if the scan has `countBy`, and so only one filter. */
-  readonly counter: Counter | undefined;
-  /** Set if the scan has `lines`, and so only one filter. */
-  readonly printer: MatchPrinter | undefined;
-  /** Set if the reply is sparse. */
-  readonly sparse: SparseReply | undefined;
-  readonly faultFacts: FactsOfFault;
-  /** Highest offset known so far, −1 if none. */
-  frontier: number;
-  /** Kafka's leader epoch at the last offset that the pass has finished. −1 or absent if it isn't known. */
-  leaderEpoch?: number;
-  /** How many offsets after the frontier an open transaction hides, if any. */
-  heldBack?: number | undefined;
-  /** Called with the memory that each delivered record takes. Ends the slice when the scan's limit is reached. */
-  kept(bytes: number): void;
-  /** Returns the members `warnings` and `hints` for a filter's page, if it gets any. */
-  warningsOf(filter: number): Pick<FilterPolicy, 'warnings' | 'hints'>;
-  /** The hints that the filters' next pages get. */
-  readonly pageHints: FilterHints | undefined;
-  /** Returns the proof that the hinted frame has `offset`, if its format needs one. */
-  proofOf(hint: ContinuationHint, offset: number): number | undefined;
-  /** The current time in ms, for timing the encoding of pages. */
-  nowMs(): number;
-}
+import type { Slice } from '../slice-state.js';
+import type { FilterChange, OpenPageState } from '../task.js';
 
 /** The location of the current frame. Continuations carry it as a hint. */
 export interface FrameLocation {
@@ -108,7 +65,7 @@ export class FilterPager {
   private readonly row: Row;
   private readonly entry: CompiledFilterEntry;
   private readonly output: Output;
-  private readonly context: SliceContext;
+  private readonly slice: Slice;
   private readonly table: ProgressTable;
   private readonly change: { -readonly [K in keyof FilterChange]: FilterChange[K] };
   private isChanged = false;
@@ -116,17 +73,11 @@ export class FilterPager {
   private page: OpenPage | null;
 
   /** `row` is the filter's own. `page` is the non-empty page that an earlier slice left open, if any. */
-  constructor(
-    row: Row,
-    entry: CompiledFilterEntry,
-    context: SliceContext,
-    table: ProgressTable,
-    page: OpenPageState | null,
-  ) {
+  constructor(row: Row, entry: CompiledFilterEntry, slice: Slice, table: ProgressTable, page: OpenPageState | null) {
     this.row = row;
     this.entry = entry;
-    this.output = new Output(entry, context.faultFacts, context.counter, context.printer);
-    this.context = context;
+    this.output = new Output(entry, slice.faultFacts, slice.counter, slice.printer);
+    this.slice = slice;
     this.table = table;
     this.change = { filter: table.filterOf(row) };
     this.matchedBefore = table.responseCount(row, MATCHED);
@@ -163,8 +114,8 @@ export class FilterPager {
       };
       this.stopAt(frame, frameLocation, { stop: 'fault', fault });
     } else if (fate === 'drop') {
-      countDropped(this.context, this.table, this.row, reason, frame, frameLocation);
-      this.context.sparse?.noteLeftOut(this.change.filter, frame.offset, reason);
+      countDropped(this.slice, this.table, this.row, reason, frame, frameLocation);
+      this.slice.sparse?.noteLeftOut(this.change.filter, frame.offset, reason);
       if (reason === TOO_LARGE) (this.page!.tooLargeOffsets ??= []).push(frame.offset);
     } else if (this.output.isCounted) {
       this.noteCounted(frame, frameLocation);
@@ -210,13 +161,13 @@ export class FilterPager {
 
   /** Opens a new page, or reopens the one that an earlier slice left open. */
   private openPage(state: OpenPageState | null): OpenPage {
-    const { spec, buffers, batches } = this.context;
+    const { spec, buffers, batches } = this.slice;
     return new OpenPage(spec.reply, state, buffers, batches);
   }
 
   /** For a match that was counted, not delivered. A batch of counts (*run*) uses the page's budgets like one record. */
   private noteCounted(stored: Frame, frameLocation: FrameLocation): void {
-    const { counter, counters, budgets } = this.context;
+    const { counter, counters, budgets } = this.slice;
     this.classify(MATCHED, stored, frameLocation);
     counters.matched += 1;
     if (counter!.isFull) this.endRun();
@@ -226,28 +177,28 @@ export class FilterPager {
 
   /** Moves the counter's open run to the page. */
   private endRun(): void {
-    const run = this.context.counter?.endRun();
+    const run = this.slice.counter?.endRun();
     if (run === undefined) return;
     this.page!.runs.push(run);
     this.table.addReplyBytes(this.row, runBytes(run));
-    this.context.kept(runBytes(run) + OVERHEAD_PER_RECORD);
+    this.slice.countDelivered(runBytes(run) + OVERHEAD_PER_RECORD);
   }
 
   /** How much of the budget `count` the open page has used. */
   private get delivered(): number {
-    if (this.context.counter === undefined) return this.table.pageDelivered(this.row);
+    if (this.slice.counter === undefined) return this.table.pageDelivered(this.row);
     return this.page!.recordCount + this.page!.runs.length;
   }
 
   /** Puts the output's record on the page. `stored` is the frame that was read for it. */
   private deliver(stored: Frame, frameLocation: FrameLocation): void {
-    const { context, table, row, output } = this;
+    const { slice, table, row, output } = this;
     const { frame, reason } = output;
-    const { spec, counters, budgets } = context;
+    const { spec, counters, budgets } = slice;
     const { offset } = frame;
     const replyBytes = replyBytesOf(spec.reply, frame);
     // The batch overhead that the record would have alone on a page.
-    const batchBytes = context.batches === 'none' ? 0 : context.batches.writer.moreBytes;
+    const batchBytes = slice.batches === 'none' ? 0 : slice.batches.writer.moreBytes;
     const isLarge = replyBytes + batchBytes > budgets.replyBytes;
     if (isLarge && !this.mayExceedPage(frame)) {
       const fault = { offset, reason: 'oversized_record', bytes: frame.frameEnd - frame.frameStart + batchBytes };
@@ -261,7 +212,7 @@ export class FilterPager {
     table.addReplyBytes(row, replyBytes + page.keep(output.bytes, frame, frameLocation.origin));
     if (!output.isInReadBuffer) page.catchUp();
     if (spec.lines !== undefined && !output.isPrinted) (page.unprinted ??= []).push(page.recordCount - 1);
-    context.kept(replyBytes + OVERHEAD_PER_RECORD);
+    slice.countDelivered(replyBytes + OVERHEAD_PER_RECORD);
     if (reason === NO_REASON) {
       counters.matched += 1;
     } else {
@@ -276,18 +227,18 @@ export class FilterPager {
 
   /** True if a record that exceeds `max_reply_bytes` gets a page to itself. */
   private mayExceedPage({ payloadStart, payloadEnd }: Frame): boolean {
-    const { spec, limits } = this.context;
+    const { spec, limits } = this.slice;
     return spec.largeRecords === true && payloadEnd - payloadStart <= limits.maxPayloadBytes;
   }
 
   /** Counts a stopped or passed record for the metrics. */
   private countFault(reason: string): void {
-    addTo(this.context.counters.faults, reason, 1);
+    addTo(this.slice.counters.faults, reason, 1);
   }
 
   /** Closes a full page and opens the next one. Returns false if the filter has used up its pages. */
   private fill(filledBy: 'count' | 'reply_bytes'): boolean {
-    const { budgets } = this.context;
+    const { budgets } = this.slice;
     this.close({ stop: 'filled', filled_by: filledBy }, -1);
     if (this.table.countFilled(this.row) < budgets.pages) {
       this.page = this.openPage(null);
@@ -307,14 +258,14 @@ export class FilterPager {
   }
 
   private classify(column: CountColumn, frame: Frame, frameLocation: FrameLocation): void {
-    countRecord(this.context, this.table, this.row, column, frame, frameLocation);
+    countRecord(this.slice, this.table, this.row, column, frame, frameLocation);
   }
 
   /** Writes the page. `stoppedAt` is the offset of the record that stopped it, −1 where none did. */
   private close(ending: Ending, stoppedAt: number): void {
-    const { context, change, table, row, entry } = this;
-    const { spec, frontier, heldBack, counters } = context;
-    const startedAtMs = context.nowMs();
+    const { slice, change, table, row, entry } = this;
+    const { spec, frontier, heldBack, counters } = slice;
+    const startedAtMs = slice.clock.nowMs();
     this.endRun();
     const { stop, budget, torn_bytes: unfinishedBytes = 0, ...rest } = ending;
     const tornBytes = unfinishedBytes + table.pageTorn(row, stoppedAt >= 0 || ending.stop === 'end_of_visible');
@@ -323,8 +274,8 @@ export class FilterPager {
     const offsets: { next_scan_offset?: number; safe_ack_offset?: number } = {};
     if (stoppedAt >= 0 || last >= 0) offsets.next_scan_offset = nextScanOffset;
     if (last >= 0 && !spec.diagnostic) offsets.safe_ack_offset = last;
-    table.proveHint(row, (hint) => context.proofOf(hint, Math.max(stoppedAt, last)));
-    const continuation = buildContinuation(spec, table, row, entry, context.signingKey);
+    table.proveHint(row, (hint) => slice.proofOf(hint, Math.max(stoppedAt, last)));
+    const continuation = buildContinuation(spec, table, row, entry, slice.signingKey);
     const logIdentity = offsets.safe_ack_offset === undefined ? undefined : logIdentityOf(spec, table, row);
     const skipped = table.pageSkipped(row);
     const torn = tornBytes === 0 ? {} : { torn_bytes: tornBytes };
@@ -332,9 +283,9 @@ export class FilterPager {
     this.isChanged = true;
     const counts = table.pageCounts(row);
     // Columns jump over a file's batches without reading their epochs, and a wrong epoch would look like a truncation.
-    const epoch = spec.segments.some(({ place }) => 'store' in place) ? -1 : (context.leaderEpoch ?? -1);
-    if (last >= 0) this.page!.markProgress(last, epoch, context.budgets.replyBytes);
-    const written = writePage(context, entry, context.frameFormat, this.page!, counts, {
+    const epoch = spec.segments.some(({ place }) => 'store' in place) ? -1 : slice.leaderEpoch;
+    if (last >= 0) this.page!.markProgress(last, epoch, slice.budgets.replyBytes);
+    const written = writePage(slice, entry, slice.frameFormat, this.page!, counts, {
       stop,
       ...rest,
       ...torn,
@@ -344,7 +295,7 @@ export class FilterPager {
       ...(skipped === 0 ? {} : { skipped_offsets: skipped }),
       ...(frontier < 0 ? {} : { frontier }),
       ...(heldBack === undefined ? {} : { held_back: heldBack }),
-      ...context.warningsOf(change.filter),
+      ...slice.warningsOf(change.filter),
       continuation,
     });
     table.closePage(row, offsets.next_scan_offset ?? -1);
@@ -353,35 +304,35 @@ export class FilterPager {
     const tally = { examined, ...(unvalidated && { unvalidated }), ...(leftOut && { leftOut }) };
     const delivered = counts.matched + counts.unevaluated_count;
     const { fault } = ending;
-    context.pages.push({ filter: change.filter, ...written, stop, fault, delivered, counts: tally, ...end });
-    counters.stagesMs.encode += context.nowMs() - startedAtMs;
+    slice.pages.push({ filter: change.filter, ...written, stop, fault, delivered, counts: tally, ...end });
+    counters.stagesMs.encode += slice.clock.nowMs() - startedAtMs;
   }
 
   private leave(ending: Ending): void {
-    const { change, context } = this;
+    const { change, slice } = this;
     this.page = null;
     this.isChanged = true;
     this.table.stop(this.row);
     change.stop = ending.stop;
     if (ending.budget !== undefined) change.budget = ending.budget;
     if (ending.fault !== undefined) change.fault = ending.fault;
-    if (context.frontier >= 0) change.frontier = context.frontier;
-    if (context.heldBack !== undefined) change.held_back = context.heldBack;
+    if (slice.frontier >= 0) change.frontier = slice.frontier;
+    if (slice.heldBack !== undefined) change.held_back = slice.heldBack;
   }
 }
 
 /** Counts a record that each of the row's filters drops. */
 export function countDropped(
-  context: SliceContext,
+  slice: Slice,
   table: ProgressTable,
   row: Row,
   reason: Reason,
   frame: Frame,
   frameLocation: FrameLocation,
 ): void {
-  const { counters } = context;
+  const { counters } = slice;
   const filterCount = table.filterCountOf(row);
-  countRecord(context, table, row, DROPPED, frame, frameLocation);
+  countRecord(slice, table, row, DROPPED, frame, frameLocation);
   table.leaveOut(row, reason);
   counters.dropped += filterCount;
   addTo(counters.faults, REASON_NAMES[reason], filterCount);
@@ -389,7 +340,7 @@ export function countDropped(
 }
 
 function countRecord(
-  { counters }: SliceContext,
+  { counters }: Slice,
   table: ProgressTable,
   row: Row,
   column: CountColumn,

@@ -25,7 +25,8 @@ import type { CompiledFilterEntry, CompiledScan } from '../compile/compile.js';
 import { explanationOf, verdictMembers } from '../compile/filter-tasks.js';
 import { sharedDecoders } from '../compile/payload-decoders.js';
 import { ScanProgress } from '../progress.js';
-import type { SliceRunner, SliceExplainer } from '../slice.js';
+import type { SliceExplainer } from '../slice-features.js';
+import type { SliceRunner } from '../slice.js';
 import type { ScanSpec } from '../plan/spec.js';
 import type {
   ExplainReply,
