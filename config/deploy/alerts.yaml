@@ -68,17 +68,13 @@ groups:
 
       # No other alert can see this: a filter that has gone silent leaves no match lag. Each view and group has its own
       # alert, so one that keeps firing hides no other. If a further field of the same view or group drifts, the second
-      # part adds an alert for an hour. The last part is for replicas up to 0.8.0, which only count views and groups.
+      # part adds an alert for an hour.
       - alert: WinnowSchemaDrift
         expr: |
           max without (instance, pod) (winnow_view_drifted or winnow_group_drifted)
           or label_replace(max without (instance, pod) (
             winnow_view_drifted > min_over_time(winnow_view_drifted[1h]) or winnow_group_drifted > min_over_time(winnow_group_drifted[1h])
           ), "field", "another", "", "")
-          or max without (instance, pod, code, state) (
-            (winnow_view_conditions{code="schema_drift"} or winnow_groups{state="drifted"}) > 0
-            unless on (job, instance) (winnow_view_drifted or winnow_group_drifted)
-          )
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -119,14 +115,12 @@ groups:
           summary: Scans end at a record that their reader can't pass ({{ $labels.stop }})
           description: The log's lines with "stop":"{{ $labels.stop }}" name the shard, topic, partition and offset. The reader can start after that offset. For fault, it can also set fault_policy to drop, and must then start at an offset in place of its continuation. For oversized_record, it can set large_records. This ends 15 minutes after the last such page.
 
-      # A shard's series begins with its first such record, and increase() doesn't see that step. The last line is for
-      # replicas up to 0.8.0, which don't count by shard.
+      # A shard's series begins with its first such record, and increase() doesn't see that step.
       - alert: WinnowScansLeaveRecordsOut
         expr: |
           sum without (instance, pod) (
             increase(winnow_shard_records_left_out_total[15m]) > 0
             or (winnow_shard_records_left_out_total unless last_over_time(winnow_shard_records_left_out_total[1h] offset 15m))
-            or (increase(winnow_scan_records_left_out_total[15m]) > 0 unless on (job, instance) last_over_time(winnow_shard_scans_total[15m]))
           )
         labels: { severity: warning }
         annotations:
@@ -181,8 +175,8 @@ groups:
           summary: No replica can measure the lag of some views or groups
           description: '"winnow view show NAME" and "winnow group list" say why.'
 
-      # A single slow read counts as failed, so most reads must fail. A replica of 0.4.0 has no winnow_catalog_up, and
-      # leaves out the figures of groups instead.
+      # A single slow read counts as failed, so most reads must fail. The last line is for a replica that has no
+      # figures of groups, because its measurement of them is overdue.
       - alert: WinnowCatalogFails
         expr: |
           winnow_catalog_up == 0

@@ -1,9 +1,9 @@
 /** HTTP headers for changing many tenants' views at once. They let the checks share one sample of the source topic. */
 
-/** The id of a shared sample. It is a header, since an older service refuses unknown body members but not headers. */
+/** The id of a shared sample. */
 export const SAMPLE_HEADER = 'winnow-tenant-sample';
 
-/** Says that the view comes from a TOML table with `tenants` (`winnow apply`). Older services ignore it. */
+/** Says that the view comes from a TOML table with `tenants` (`winnow apply`). */
 export const TENANT_HEADER = 'winnow-tenant-view';
 
 /** The id of a batch of view changes. Their history entries may share one snapshot of the groups' offsets. */

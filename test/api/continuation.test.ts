@@ -1,6 +1,5 @@
 /** Continuation tokens: golden text, tampering, key rotation and the order of checks (docs/contract/scan-protocol.md §1). */
 import { createHmac } from 'node:crypto';
-import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import type { ErrorCode } from '../../src/core/error-codes.js';
 import {
@@ -262,30 +261,5 @@ describe('a continuation in a log that has an identity', () => {
   test('is no longer than before where the log has none', () => {
     expect(writeContinuation(NEW_KEY, BINDING, { start, logIdentity: undefined })).toHaveLength(TOKEN_CHARACTERS);
     expect(writeContinuation(NEW_KEY, HELD, { start, logIdentity: undefined })).toHaveLength(240);
-  });
-});
-
-describe('continuations that release 0.1.0 wrote', () => {
-  const file = new URL('../fixtures/release-0.1.0/continuations.json', import.meta.url);
-  const tokens = JSON.parse(readFileSync(file, 'utf8')) as Record<'sent' | 'group' | 'unfiltered', string>;
-  const key = Buffer.from('a key of the first release');
-  const source = { stream: 'shop', topic: 'orders', partitionId: 0, generation: '' };
-  const filter = {
-    dialect: 1,
-    digest: 'a32f2d11a39b94858085d609dc81f1023e8e258d310881ded40e8906d5a006c6',
-    options: '["json","stop","reject","reject",[]]',
-  };
-  const billing = { revision: { filter_id: 1, revision: 1 }, group: { group_id: 1, policy_generation: 2 } };
-  const audit = { group: { group_id: 2, policy_generation: 1 } };
-
-  test.each<['sent' | 'group' | 'unfiltered', ContinuationBinding]>([
-    ['sent', { ...source, ...filter }],
-    ['group', { ...source, ...filter, resolved: billing }],
-    ['unfiltered', { ...source, dialect: 0, digest: NO_DIGEST, options: '', resolved: audit }],
-  ])('go on: %s', (name, binding) => {
-    expect(readContinuation([NEW_KEY, key], tokens[name], binding, '')).toEqual({
-      start: { at: 'offset', offset: 1 },
-      hint: { segment: 0, position: 0 },
-    });
   });
 });

@@ -92,19 +92,6 @@ it.each([
   expect(read('docs/README.md')).toMatch(new RegExp(`${term}.*\\(${page}\\)`, 'i'));
 });
 
-// Releases before 0.6.0 print no path of the manual.
-it.each([
-  ['0.6.0', 'docs/contract/kafka-progress.md'],
-  ['0.6.0', 'docs/operating/monitoring.md'],
-  ['0.7.0', 'docs/operating/leaving.md'],
-  ['0.8.0', 'docs/guides/copy-part-of-a-table.md'],
-  ['0.8.0', 'docs/operating/replicas.md'],
-  ['0.8.0', 'docs/reference/client.md'],
-])('a message of %s points to %s, which still exists', (_release, target) => {
-  const [path, anchor] = target.split('#');
-  expect(isBroken({ path: path!, anchor })).toBe(false);
-});
-
 it("each of the README's figures stands in the section of the page on performance that it links to", () => {
   const page = 'docs/operating/performance.md';
   const sections = read(page).split(/^(?=#+ )/m);

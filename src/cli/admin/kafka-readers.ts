@@ -61,8 +61,8 @@ export async function checkReaders(
 ): Promise<ReaderDelivery[]> {
   const { winnow } = access;
   try {
-    // A service that doesn't support views, or has no Kafka proxy, counts as having no views.
-    const ofViews = (await unless(viewReaders(winnow, inKafka, findings, broker), 'not_found', 'unsupported')) ?? [];
+    // A service that has no Kafka proxy counts as having no views.
+    const ofViews = (await unless(viewReaders(winnow, inKafka, findings, broker), 'unsupported')) ?? [];
     const ofGroups = await groupReaders(stream, inKafka, ofViews, access, findings, rightsKindOf(broker));
     const readers = [...ofViews, ...ofGroups];
     // A view is the same for every client, so the client ids of a group that reads only views don't matter.
@@ -208,8 +208,8 @@ async function groupReaders(
   const readers: ReaderDelivery[] = [];
   const otherStreams = new Map<string, string>();
   const { everyGroup } = await import('../apply/read-catalog.js');
-  // An older service lacks this list, and an API key may not be allowed to read it. Then request each revision.
-  const bound = (await unless(everyGroup(access), 'not_found', 'forbidden')) ?? [];
+  // An API key may not be allowed to read this list. Then request each revision.
+  const bound = (await unless(everyGroup(access), 'forbidden')) ?? [];
   const revisions = new Map(bound.flatMap(({ revision }) => (revision ? [[keyOf(revision), revision]] : [])));
   const revisionOf: RevisionOf = async (wanted) => revisions.get(keyOf(wanted)) ?? askRevision(winnow.filters, wanted);
   for await (const status of winnow.groups()) {

@@ -128,8 +128,8 @@ function keptLines({ number, properties }: HistoryEntry, { tenant, byte_rate }: 
 }
 
 /**
- * Warns that `last` may not be the view's latest change, if an earlier release wrote that entry. A replica that runs
- * Winnow 0.7.0 changes a byte rate or tenant without adding a history entry.
+ * Warns that `last` may not be the view's latest change, if that entry has no `properties`. A history that ends
+ * with such an entry doesn't show the changes of byte rates and tenants.
  */
 function unrecordedFindings(wanted: HistoryEntry, last: HistoryEntry, present: ViewStatus): Finding[] {
   if (last.properties !== undefined) return [];

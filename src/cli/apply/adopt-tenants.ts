@@ -1,4 +1,4 @@
-/** Records the tenant of views that already match the file, but were created without a tenant (as 0.6.0 did). */
+/** Records the tenant of views that already match the file, but are stored without a tenant. */
 import { ServiceError } from '../../client/errors.js';
 import { View } from '../../client/view.js';
 import { tenantCondition } from '../../engine/scan/plan/expression-entry.js';
@@ -29,7 +29,7 @@ export async function adoptTenants(
       (adopted) => {
         // Update the ETag, or a later step that sets this view's byte rate would see a concurrent change.
         view.changed_at = adopted.changed_at;
-        return adopted.tenant ? undefined : 'Upgrade the service, and apply again.';
+        return undefined;
       },
       (thrown: unknown) =>
         thrown instanceof ServiceError && thrown.code === 'forbidden' ? thrown.message : Promise.reject(thrown),

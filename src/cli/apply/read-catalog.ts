@@ -101,7 +101,7 @@ async function readOnce(access: ServiceAccess): Promise<CurrentCatalog> {
   return { entries, views };
 }
 
-/** Omits the tenant if an older replica has removed its condition from the filter: no file can express that state. */
+/** Omits the tenant if the stored filter lacks its condition: no file can express that state. */
 function entryPropertiesOf(view: ViewStatus, revision: Revision): Partial<ApplyEntry> {
   const condition = view.tenant?.condition;
   const all: Record<keyof ViewProperties, Partial<ApplyEntry>> = {

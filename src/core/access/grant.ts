@@ -37,7 +37,7 @@ export interface Grant {
 const PATTERN_KINDS = ['stream', 'store', 'broker'] as const;
 
 /**
- * A `broker:` grant with a `*` inside a name, such as `broker:iggy/shop*`, always grants topics. An API key from 0.4.0
+ * A `broker:` grant with a `*` inside a name, such as `broker:iggy/shop*`, always grants topics. A stored API key
  * may have one with three segments, which must not be read as the action `broker`: that would allow deleting groups.
  */
 const BROKER_PATTERN = /^broker:.*(?:[^/]\*|\*[^/])/;

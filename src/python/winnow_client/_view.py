@@ -106,5 +106,5 @@ class View:
 
 
 def _switches(**switches: bool) -> Json:
-    """Leave out those that are off, because an older service refuses a member that it doesn't know."""
+    """Return the request members for the switches that are on."""
     return {name: True for name, is_on in switches.items() if is_on}

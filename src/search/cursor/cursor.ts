@@ -45,7 +45,7 @@ export type CursorState = 'unmeasured' | 'reading' | 'looking ahead' | 'caught u
 
 /**
  * A cursor as saved in a continuation token. Offsets after `start` are stored as distances, which are short and
- * compress well. An unmeasured cursor has only its partition. Tokens of version 0.3.0 end with `identity`.
+ * compress well. An unmeasured cursor has only its partition.
  */
 export type SavedCursor =
   | [partition: number]

@@ -121,8 +121,8 @@ export interface FilterUse {
 export interface ViewUse extends FilterUse {
   readonly private?: true;
   /**
-   * The request has `keep`, `hide` or `hash`, even if only as an empty list. Requests to 0.3.0 never had them, so a
-   * retry of such a request still matches its stored operation.
+   * The request has `keep`, `hide` or `hash`, even if only as an empty list. Otherwise it is absent, so that a
+   * retry still matches an operation that was stored without it.
    */
   readonly names_list?: true;
   /** The request has `hash_context`. */
@@ -305,7 +305,7 @@ export interface Acknowledgment {
   /** How the page was read. `diagnostic` is always refused. */
   readonly mode: 'filtered' | 'unfiltered' | 'diagnostic';
   readonly digest?: string;
-  /** Copied from the page. Older clients don't send it. */
+  /** Copied from the page. A caller may leave it out. */
   readonly log_identity?: string;
   /** If given, this member must hold the partition. */
   readonly member?: string;

@@ -10,8 +10,8 @@ import type { Jump } from '../../server/catalog/views/view.js';
 import type { HistoryEntry } from '../../api/view-history.js';
 
 /**
- * A jump this soon after a rewind may be that rewind. `move.ts` records the jump at once, but catalogs written by 0.7.0
- * have the time of the next background check, which usually runs every 3 s.
+ * A jump this soon after a rewind may be that rewind. `move.ts` records the jump at once, but an upgraded catalog
+ * may have the time of the next background check, which usually runs every 3 s.
  */
 const ECHO_MICROS_MAX = 10_000_000;
 

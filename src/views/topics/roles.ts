@@ -2,7 +2,7 @@
  * Says what Winnow can't check where a cloud's roles give rights (docs/contract/views.md "Its ACLs").
  *
  * Invariant: this is sent in the reply's `notes`, not in `warnings`. No change to the cluster can clear it, so it must
- * block nothing, and clients up to 0.4.0 treat any unknown warning as a mistake.
+ * block nothing.
  */
 import type { RightsKind } from '../../connectors/kafka/rights-kind.js';
 import { note } from '../../api/findings.js';

@@ -131,7 +131,7 @@ tests:
     input_series:
       - { series: 'up{job="winnow", instance="a"}', values: 1x60 }
       - { series: 'winnow_scan_pages_stuck_total{instance="a", stop="fault"}', values: 0x20 1x40 }
-      - { series: 'winnow_scan_records_left_out_total{instance="a", reason="malformed"}', values: 0x20 1x40 }
+      - { series: 'winnow_shard_records_left_out_total{instance="a", reason="malformed"}', values: 0x20 1x40 }
     promql_expr_test:
       - { expr: *firing, eval_time: 15m, exp_samples: [] }
       - expr: *firing
@@ -145,8 +145,6 @@ tests:
     interval: 1m
     input_series:
       - { series: 'up{job="winnow", instance="a"}', values: 1x90 }
-      - { series: 'winnow_shard_scans_total{instance="a", shard="mqtt", result="ok"}', values: 0+9x90 }
-      - { series: 'winnow_scan_records_left_out_total{instance="a", reason="malformed"}', values: 0+7x90 }
       - {
           series: 'winnow_shard_records_left_out_total{instance="a", shard="mqtt", reason="malformed"}',
           values: 0+7x90,
@@ -417,19 +415,6 @@ tests:
         eval_time: 15m
         exp_samples: [{ labels: '{}', value: 1 }, { labels: '{field="another"}', value: 1 }]
       - { expr: *fields, eval_time: 75m, exp_samples: [{ labels: '{}', value: 1 }] }
-
-  - name: schema drift on replicas that only count it fires once for all, and ends with it
-    interval: 1m
-    input_series:
-      - { series: 'up{job="winnow", instance="a"}', values: 1x30 }
-      - { series: 'winnow_view_conditions{instance="a", code="schema_drift"}', values: 0x4 1000x6 0x20 }
-      - { series: 'winnow_view_conditions{instance="b", code="schema_drift"}', values: 0x5 1000x5 0x20 }
-      - { series: 'winnow_groups{instance="a", state="drifted"}', values: 0x14 1x6 0x10 }
-    promql_expr_test:
-      - { expr: *firing, eval_time: 9m, exp_samples: [] }
-      - { expr: *firing, eval_time: 10m, exp_samples: [{ labels: '{alertname="WinnowSchemaDrift"}', value: 1 }] }
-      - { expr: *firing, eval_time: 12m, exp_samples: [] }
-      - { expr: *firing, eval_time: 20m, exp_samples: [{ labels: '{alertname="WinnowSchemaDrift"}', value: 1 }] }
 
   - name: a line of the audit that can't be written fires
     interval: 1m

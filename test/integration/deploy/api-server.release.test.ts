@@ -1,11 +1,11 @@
-/** What a real Kubernetes API server makes of the chart, and of an upgrade from the chart of 0.5.0. */
+/** What a real Kubernetes API server makes of the chart, and of an upgrade from the chart of 0.9.0. */
 import { expect, it } from 'vitest';
 import { ROOT } from '../../docs/pages.js';
 import { type ApiServer, startApiServer } from './api-server.js';
 import { CLOUD_VALUES, helm, HTTPS_VALUES, type Manifest, render, SQLITE_VALUES, TLS_VALUES } from './chart.js';
 import { Host, run } from './host.js';
 
-const RELEASE = '5ee4879b';
+const RELEASE = '00b8dad6';
 /** A ServiceMonitor is the Prometheus Operator's kind, which this server doesn't know. */
 const PLAIN = { serviceMonitor: { enabled: false } };
 const HAPROXY = { ...PLAIN, haproxy: { enabled: true } };
@@ -58,7 +58,7 @@ it.each(['127.0.0.1', '::1'] as const)(
   },
 );
 
-it("keeps the pods' identity in an upgrade from 0.5.0, and changes their account only while the values name one", async () => {
+it("keeps the pods' identity in an upgrade from 0.9.0, and changes their account only while the values name one", async () => {
   const server = await startApiServer('127.0.0.1');
   const old = new Host();
   await run(['git', 'archive', '--output', old.path('chart.tar'), RELEASE, 'config/deploy/helm'], { cwd: ROOT });

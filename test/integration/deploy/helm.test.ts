@@ -136,11 +136,10 @@ it.each([
   expect(podOf(objects).spec.containers[0].ports).toEqual([{ name: 'http', containerPort: wanted.port }]);
 });
 
-it('has a pod finish its scans after SIGTERM, unless its image is too old for that', async () => {
+it('has a pod finish its scans after SIGTERM', async () => {
   const objects = await render({ drainSeconds: 40, listener: { handoverSeconds: 0 } });
   expect(find(objects, 'ConfigMap').data['winnow.toml']).toContain('drain_time = "40s"');
   expect(podOf(objects).spec.terminationGracePeriodSeconds).toBeGreaterThan(40 + 40 + SHUTDOWN_GRACE_MS / 1000);
-  expect(find(await render({ image: { tag: '0.7.0' } }), 'ConfigMap').data['winnow.toml']).not.toContain('drain_time');
 });
 
 it('moves every setting that the service declares as secret into the Secret, and no other', async () => {
@@ -307,14 +306,11 @@ it.each([
   expect(await helm(['template', 'winnow', option, `image.tag=${tag}`])).toContain(`registry.example/winnow:${tag}"`);
 });
 
-it.each([{ image: { tag: '0.6.0' } }, { ...SQLITE_VALUES, image: { tag: 'pinned' } }])(
-  'writes no setting at which an older image would exit: $image.tag',
-  async (values) => {
-    const settings = find(await render(values), 'ConfigMap').data['winnow.toml'];
-    expect(settings).toContain('advertised_host');
-    expect(settings).not.toMatch(/handover_time|behind_balancer|advertised_ports|drain_time/);
-  },
-);
+it('lets a pod with SQLite stop at once, because it has no successor', async () => {
+  const settings = find(await render(SQLITE_VALUES), 'ConfigMap').data['winnow.toml'];
+  expect(settings).toContain('advertised_host');
+  expect(settings).not.toMatch(/handover_time|behind_balancer|advertised_ports|drain_time/);
+});
 
 it('advertises the node ports that the Service has', async () => {
   const nodePorts = { 9192: 30092, 9193: 30093, 9194: 30094, 9195: 30095 };

@@ -203,10 +203,9 @@ describe('with the key of a private view that hides a field', () => {
   });
   afterAll(() => host.close());
 
-  it.each(['0.7.0', '0.8.0', '0.9.0'])('publishes every tool and argument of %s, and requires no other', (release) => {
-    const file = new URL(`../../fixtures/release-${release}/mcp-tools.json`, import.meta.url);
+  it('publishes every tool and argument of 0.9.0, and requires no other', () => {
+    const file = new URL('../../fixtures/release-0.9.0/mcp-tools.json', import.meta.url);
     const before = JSON.parse(readFileSync(file, 'utf8'));
-    if (release === '0.7.0') before.search.properties.key = { type: 'string' };
     expect(host.inputSchemas()).toEqual(before);
   });
 

@@ -1,5 +1,5 @@
 /** The tools of `winnow mcp` on files (docs/guides/assistants.md). */
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { winnow } from '../../support/command.js';
 import { kafkaBatch } from '../../support/kafka/kafka-writer.js';
@@ -50,26 +50,6 @@ describe('the tools', () => {
     expect(host.tools.map(({ name }) => name)).toEqual(['topics', 'fields', 'search', 'record', 'why_no_match']);
     for (const { annotations } of host.tools) expect(annotations?.readOnlyHint).toBe(true);
   });
-
-  it.each(['0.4.0', '0.5.0', '0.6.0'])(
-    'publish every argument of %s with its type, and require no other',
-    (release) => {
-      const file = new URL(`../../fixtures/release-${release}/mcp-tools.json`, import.meta.url);
-      const before = JSON.parse(readFileSync(file, 'utf8'));
-      if (release === '0.4.0') {
-        // These lists may be empty now, for a host that must send every argument.
-        for (const list of [
-          before.search.properties.select,
-          before.search.properties.count_by,
-          before.record.properties.select,
-        ])
-          delete list.minItems;
-        before.search.properties.latest = { type: 'boolean' };
-      }
-      before.search.properties.key = { type: 'string' };
-      expect(host.inputSchemas()).toEqual(before);
-    },
-  );
 
   it.each([
     ['topics', {}],

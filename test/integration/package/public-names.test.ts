@@ -1,4 +1,4 @@
-/** A program that was written against a release keeps working: no name that the release offered is gone. */
+/** A program that was written against the last release keeps working: no name that the release offered is gone. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, it } from 'vitest';
@@ -7,15 +7,11 @@ import { publicNames } from './public-names.js';
 const ROOT = join(import.meta.dirname, '../../..');
 
 /**
- * Defaults that have changed. The limits refuse nothing that they allowed, clients get only codecs that they have, and no
- * record waits longer. A share of `memory.max` has its earlier size wherever the memory suffices.
+ * Defaults that have changed. The payload limit refuses nothing that it allowed. A share of `memory.max` has its earlier
+ * size wherever the memory suffices.
  */
 const CHANGED = new Map([
-  ['setting catalog.definitions = 1024', 'setting catalog.definitions = 16384'],
-  ['setting catalog.group_identities = 4096', 'setting catalog.group_identities = 16384'],
   ['setting limits.max_payload_bytes = "1 MiB"', 'setting limits.max_payload_bytes = "16 MiB"'],
-  ['setting kafka.compression = "none"', 'setting kafka.compression = "auto"'],
-  ['setting kafka.tail_interval = "20ms"', 'setting kafka.tail_interval = "auto"'],
   ['setting admission.inline_bytes_max = "256 MiB"', 'setting admission.inline_bytes_max = "auto"'],
   ['setting kafka.cache_max = "64 MiB"', 'setting kafka.cache_max = "auto"'],
   ['setting kafka.buffer_max = "128 MiB"', 'setting kafka.buffer_max = "auto"'],
@@ -48,18 +44,15 @@ beforeAll(async () => {
   today = new Set(await publicNames(ROOT));
 }, 240_000);
 
-it.each(['0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0', '0.9.0'])(
-  'has every route, member, flag, metric, setting and export of release %s',
-  (release) => {
-    const released = JSON.parse(readFileSync(join(ROOT, `test/fixtures/release-${release}/public-names.json`), 'utf8'));
-    const wanted = Object.entries<string[]>(released).flatMap(([start, ends]) => ends.map((end) => `${start} ${end}`));
-    expect(wanted.length).toBeGreaterThan(1000);
-    expect(
-      wanted.filter(
-        (name) =>
-          !today.has(CHANGED.get(name) ?? name) &&
-          ![NEVER_TAKEN, NEVER_SENT, HIDDEN, ...FLOORS_GONE].some((known) => known.test(name)),
-      ),
-    ).toEqual([]);
-  },
-);
+it('has every route, member, flag, metric, setting and export of 0.9.0', () => {
+  const released = JSON.parse(readFileSync(join(ROOT, 'test/fixtures/release-0.9.0/public-names.json'), 'utf8'));
+  const wanted = Object.entries<string[]>(released).flatMap(([start, ends]) => ends.map((end) => `${start} ${end}`));
+  expect(wanted.length).toBeGreaterThan(1000);
+  expect(
+    wanted.filter(
+      (name) =>
+        !today.has(CHANGED.get(name) ?? name) &&
+        ![NEVER_TAKEN, NEVER_SENT, HIDDEN, ...FLOORS_GONE].some((known) => known.test(name)),
+    ),
+  ).toEqual([]);
+});

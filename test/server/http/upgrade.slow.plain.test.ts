@@ -1,7 +1,7 @@
 /**
  * A service starts on the catalog and the schema registry that release 0.1.0 wrote, and its readers go on where they were.
  */
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
@@ -32,22 +32,12 @@ beforeAll(async () => {
     WINNOW_STORES_DATA: root,
     WINNOW_CATALOG_FILE: join(root, 'catalog.db'),
     WINNOW_SCHEMAS_FOLDER: join(root, 'schemas'),
-    WINNOW_CONTINUATION_KEYS: 'a key of the first release',
   });
 });
 
 afterAll(async () => {
   await stopServices();
   rmSync(root, { recursive: true });
-});
-
-it.each([
-  ['sent', { filter: { v: 1, evaluator_version: 1, codec: 'json', expr: { present: 'n' } } }],
-  ['group', { group: 'billing' }],
-  ['unfiltered', { group: 'audit' }],
-])('goes on at an old continuation: %s', async (name, entry) => {
-  const tokens = JSON.parse(readFileSync(join(root, 'continuations.json'), 'utf8'));
-  expect(await read(entry, { continue: tokens[name] })).toMatchObject({ offsets: [1, 2, 3] });
 });
 
 it('goes on after an old stored offset, and knows its log from then on', async () => {

@@ -1,4 +1,4 @@
-/** A replica of 0.8.0, built from git's history, serves on a catalog that has stored drifts. The cluster is a mock. */
+/** A replica of 0.9.0, built from git's history, serves on a catalog that has stored drifts. The cluster is a mock. */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { beforeAll, expect, it, onTestFinished } from 'vitest';
@@ -10,7 +10,7 @@ import { cachedRelease } from '../../support/build-release.js';
 import { SETTINGS_OF_ANY_RELEASE } from '../../support/test-settings.js';
 import { Scene, times, where, write } from './scene.js';
 
-const RELEASE = '277733eb';
+const RELEASE = '00b8dad6';
 const EU = where('region == "eu"');
 
 const scene = new Scene();
@@ -37,8 +37,7 @@ it('the old replica serves and changes a drifted view, and its new view of that 
   onTestFinished(async () => void (await service.stop()));
   const [old, next] = [new Winnow({ address: service.address }).view(name), stage.winnow.view(name)];
   const status = await old.status();
-  expect(status).toMatchObject({ state: 'active', problems: [], groups: [] });
-  expect(status).not.toHaveProperty('taken_over');
+  expect(status).toMatchObject({ state: 'active', schema_drift: { fields: ['region'], offset: 50 } });
   const consumer = await Consumer.open(status.address!, { [name]: 0 }, {});
   await consumer.read(5);
   expect(consumer.got).toEqual([0, 10, 20, 30, 40]);

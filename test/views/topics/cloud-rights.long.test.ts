@@ -69,7 +69,7 @@ describe('with IAM', () => {
     expect(access!.notes![0]!.hint).toMatch(/also takes SCRAM.* every topic that has no ACL/);
   });
 
-  it('the check has no warning, which an older client would take for a mistake', async () => {
+  it('the check has no warning, since no change to the cluster could clear one', async () => {
     stage.broker.aclReply = { error: KAFKA_ERRORS.securityDisabled };
     const check = await stage.winnow.view('other').check(stage.base().name, { private: true });
     expect(check).toEqual({ stream: 'kafka', notes: [expect.objectContaining(NOTE)] });

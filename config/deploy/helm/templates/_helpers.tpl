@@ -185,14 +185,13 @@ KEY_file counts as KEY.
 {{/* The text of winnow.toml: the user's settings, and the addresses that the Services expect. */}}
 {{- define "winnow.toml" -}}
 {{- $own := dict "http" (include "winnow.http" . | fromJson) }}
-{{- $tag := list .Values.image.tag | join "" }}
 {{- $hasSqlite := has "catalog_file" (include "winnow.given" . | fromJsonArray) }}
 {{- if (.Values.httpTls).secret }}
   {{- $_ := merge $own.http (dict "tls_cert" "/etc/winnow/http-tls/tls.crt" "tls_key" "/etc/winnow/http-tls/tls.key") }}
   {{- if .Values.httpTls.mutual }}{{ $_ := set $own.http "tls_ca" "/etc/winnow/http-tls/ca.crt" }}{{ end }}
 {{- end }}
-{{- /* An image up to 0.7 exits at this setting, and a pod with SQLite has no successor until it has stopped. */}}
-{{- if not (or (regexMatch "^v?0[.][0-7]([.-]|$)" $tag) $hasSqlite) }}
+{{- /* A pod with SQLite has no successor until it has stopped. */}}
+{{- if not $hasSqlite }}
   {{- $_ := set $own.http "drain_time" (printf "%ds" (min .Values.drainSeconds 600)) }}
 {{- end }}
 {{- if include "winnow.listenerPorts" . | fromJsonArray }}
@@ -204,12 +203,10 @@ KEY_file counts as KEY.
   {{- $mapped := list }}
   {{- range $port, $outer := .Values.listener.nodePorts }}{{ $mapped = append $mapped (printf "%s=%d" $port (int $outer)) }}{{ end }}
   {{- with $mapped }}{{ $_ := set $own.kafka "advertised_ports" . }}{{ end }}
-  {{- /* An image before 0.7.0 exits at the next two settings, so they are written only where they matter. */}}
-  {{- $isOld := regexMatch "^v?0[.][0-6]([.-]|$)" $tag }}
   {{- $seconds := include "winnow.handoverSeconds" . }}
-  {{- if not (or $isOld (eq $seconds "60")) }}{{ $_ := set $own.kafka "handover_time" (print $seconds "s") }}{{ end }}
+  {{- if ne $seconds "60" }}{{ $_ := set $own.kafka "handover_time" (print $seconds "s") }}{{ end }}
   {{- /* HAProxy makes itself known, and a pod with SQLite has no successor until it has stopped. */}}
-  {{- if not (or $isOld (include "winnow.hasHaproxy" .) $hasSqlite) }}
+  {{- if not (or (include "winnow.hasHaproxy" .) $hasSqlite) }}
     {{- $_ := set $own.kafka "behind_balancer" true }}
   {{- end }}
 {{- end }}

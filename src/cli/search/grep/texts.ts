@@ -63,7 +63,7 @@ export function lineBreakNote(argument: string, ignoresCase: boolean): string | 
   return `the text has line breaks, so each of its ${figure(length)} lines is searched for alone. To find them together, search for ${expression} without -F or -i`;
 }
 
-/** Returns the expression that finds any of the texts. If it fits, a single one gets the form that older services know. */
+/** Returns the expression that finds any of the texts. A single text is written without a list, if it fits. */
 export function searchFor(texts: readonly string[], ignoresCase: boolean): string {
   const call = (sought: unknown): string => `search(${JSON.stringify(sought)}${ignoresCase ? ', "i"' : ''})`;
   if (texts.length === 1 && Buffer.byteLength(call(texts[0])) <= CEL_LIMITS.canonical_bytes_max) return call(texts[0]);

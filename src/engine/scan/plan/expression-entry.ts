@@ -53,8 +53,7 @@ export function checkedCondition(text: string): string {
 
 /**
  * Returns a valid filter with the tenant's `condition` moved to the front, for storing in the tenant's view. The
- * engine, and replicas that run 0.7.0, treat the first condition as the tenant's. A filter that isn't restricted to the
- * tenant is returned unchanged.
+ * engine treats the first condition as the tenant's. A filter that isn't restricted to the tenant is returned unchanged.
  */
 export function withTenantFirst(
   { dialect, filter_text }: Record<'dialect' | 'filter_text', string>,

@@ -68,13 +68,13 @@ export class ZlibSteps {
 }
 
 export class ZlibHandle {
-  readonly #makeJob: () => ZlibJob | undefined;
+  readonly #makeJob: () => ZlibJob;
   /** Undefined before the self-test, and null if that failed. */
   #job: ZlibJob | null | undefined;
   #stream: PrivateStream | undefined;
 
-  /** `makeJob` is called on first use. It returns undefined if this Node lacks the codec. */
-  constructor(makeJob: () => ZlibJob | undefined) {
+  /** `makeJob` is called on first use. */
+  constructor(makeJob: () => ZlibJob) {
     this.#makeJob = makeJob;
   }
 
@@ -129,7 +129,7 @@ export class ZlibHandle {
   #testedJob(): ZlibJob | null {
     try {
       const job = this.#makeJob();
-      return job !== undefined && this.#passes(job) ? job : null;
+      return this.#passes(job) ? job : null;
     } catch {
       // A private member is gone, or has changed.
       return null;

@@ -1,5 +1,5 @@
 /**
- * Unpacks and packs zstd with the original C library, as WebAssembly. It runs on every Node, and takes any input.
+ * Unpacks and packs zstd with the original C library, as WebAssembly. It takes any input, also damaged input.
  *
  * We use only the package's loader, because its other functions compile asynchronously and allocate whatever a frame
  * claims to need. The first zstd batch starts the module synchronously, in about 7 ms. This file bounds its memory.

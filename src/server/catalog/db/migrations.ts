@@ -165,7 +165,7 @@ const REVISION_AUTHORS: readonly string[] = ['ALTER TABLE filter_revisions ADD C
 const START_FACTS: readonly string[] = [
   // JSON: further facts about where a group started, in addition to "state" (`catalog/groups/floor-notes.ts`).
   'ALTER TABLE group_starts ADD COLUMN facts TEXT',
-  // It has a row if a release before 0.7.0 has used the catalog. Replicas up to 0.9.0 read it.
+  // It has a row if the catalog was in use before schema 12. Only replicas of 0.9.0 read it.
   'CREATE TABLE catalog_upgrades (to_version BIGINT PRIMARY KEY)',
   'INSERT INTO catalog_upgrades SELECT 12 FROM catalog_home WHERE home IS NOT NULL',
 ];

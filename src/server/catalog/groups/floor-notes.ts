@@ -1,5 +1,5 @@
 /**
- * Reads the rows that releases 0.6.0 to 0.9.0 keep in `group_starts`. Those releases store a *floor* in Kafka in place of
+ * Reads the rows that replicas of 0.9.0 keep in `group_starts`. Those replicas store a *floor* in Kafka in place of
  * a first commit (`connectors/kafka/floor.ts`), and their row says whether the group began at that floor.
  *
  * During a rolling upgrade, a consumer's connections can be split between a replica of 0.9.0 and this one:
@@ -41,7 +41,7 @@ const BELOW: ReadonlySet<string> = new Set(['below', 'earlier']);
 export function readFloorNote(row: SqlRow): FloorNote {
   const state = String(row['state']);
   const { noted, evidence } = JSON.parse(String(row['facts'] ?? '{}')) as { noted?: string; evidence?: string };
-  // 0.6.0 and this release change the state without the column `facts`. Then only the state counts.
+  // The state may have changed without the column `facts`. Then only the state counts.
   const hasEvidence = noted === `${row['id']} ${state}` || evidence === 'by time';
   return {
     owner: String(row['owner']),

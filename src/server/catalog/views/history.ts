@@ -8,7 +8,7 @@
  *   the entries of an earlier view with the same name.
  * - Entry numbers are consecutive, except where entries were dropped. The entry for a change of filter is dropped only
  *   together with all older entries.
- * - Releases up to 0.6.0 write no entries, and 0.7.0 writes none for `properties`. Their changes are inferred at each
+ * - An upgraded catalog may lack the entries for a view's last changes. Those changes are inferred at each
  *   read, until the next entry saves them.
  */
 import { HISTORY_BYTES_MAX, HISTORY_ENTRIES_MAX, HISTORY_REWINDS_MAX } from '../../../core/limits/catalog-limits.js';
@@ -104,7 +104,7 @@ async function appendEntry(sql: Sql, before: Found, after: GroupObject, entry: N
   const last = row && storedOf(row);
   const inferred = await inferChanges(sql, before, last);
   const number = (last?.number ?? 0) + inferred.length + 1;
-  // The running total of the entries' sizes. A replica of release 0.7.0 uses it to drop old entries.
+  // The running total of the entries' sizes. It shows when old entries must be dropped.
   let through = row ? integerOf(row, 'bytes_through') : 0;
   const added = [...inferred, { number, ...entry, ...boundIn(after) }];
   for (const one of added) {

@@ -70,7 +70,7 @@ export async function rememberDelivery(sql: Sql, view: StoredView): Promise<void
 }
 
 /**
- * True if the view was private until a replica of release 0.3.0 changed its filter (`privacy.ts`). What the view
+ * True if the view was private, but its stored seal doesn't fit its filter (`privacy.ts`). What the view
  * delivered while it was private is then no longer known.
  */
 async function hasBrokenSeal(sql: Sql, view: StoredView): Promise<boolean> {

@@ -1,10 +1,9 @@
 /**
  * What makes a view private in the catalog (docs/contract/views.md, "Private views").
  *
- * A replica of release 0.3.0 can give a view any filter, without the checks that a private view needs. So the catalog
- * stores no `private` flag, but a *seal*: a text that names the checked *binding* (filter id, revision and the time
- * they were set). A view is private only while its stored seal equals `sealOf`. Any change of the binding breaks the
- * seal, unless this release makes the change and stores a new seal.
+ * The catalog stores no `private` flag, but a *seal*: a text that names the *binding* (filter id, revision and the time
+ * they were set) that has passed the checks of a private view. A view is private only while its stored seal equals
+ * `sealOf`. An upgraded catalog may have a view whose filter was changed without those checks. Its seal no longer fits.
  */
 import { refuse } from '../../../core/error-codes.js';
 import { viewDeletion } from '../../../core/remedy.js';

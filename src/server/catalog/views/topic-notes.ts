@@ -116,7 +116,7 @@ export async function dropTopicNotes(sql: Sql, topicId: string): Promise<void> {
     'DELETE FROM view_commits WHERE topic_id IN (?, ?, ?)',
     topicId,
     originKey(topicId),
-    // Releases 0.8.0 and 0.9.0 wrote rows with this key.
+    // An upgraded catalog may have rows with this key.
     `unjudged ${topicId}`,
   );
 }

@@ -106,7 +106,7 @@ export interface TopicNotes {
   /** Returns undefined if no view has taken the topic over. */
   takeOverOf(topicId: string): Promise<TakeOver | undefined>;
   noteTakeOver(topicId: string, takeOver: TakeOver): Promise<void>;
-  /** Returns undefined if the origin isn't known, as after a restore, or for a view from release 0.4.0 or earlier. */
+  /** Returns undefined if the origin isn't known, as after a restore, or for a view that was stored without one. */
   originOf(topicId: string): Promise<TopicOrigin | undefined>;
   /** `found` never replaces `made`: if two requests create one view, the slower finds the topic of the faster. */
   noteOrigin(topicId: string, origin: TopicOrigin): Promise<void>;

@@ -79,16 +79,6 @@ it('names the version and the license of the package', () => {
   expect(document.openapi).toBe('3.1.0');
 });
 
-it('has every route that was released', () => {
-  const file = new URL('../../../fixtures/release-0.2.0/public-names.json', import.meta.url);
-  const released = Object.keys(JSON.parse(readFileSync(file, 'utf8'))).filter((name) => name.startsWith('route '));
-  const routes = Object.entries(document.paths).flatMap(([path, methods]) =>
-    Object.keys(methods).map((method) => `route ${method} ${path}`),
-  );
-  expect(new Set(released.map((route) => route.split(' ')[2])).size).toBe(32);
-  expect(routes).toEqual(expect.arrayContaining(released));
-});
-
 describe('what OpenAPI linters and client generators require', () => {
   const operationsOf = ({ paths }: OpenApi): Operation[] =>
     Object.values(paths).flatMap((methods) => Object.values(methods));

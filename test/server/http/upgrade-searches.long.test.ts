@@ -1,4 +1,4 @@
-/** What releases since 0.3.0 wrote still works: continuations of searches, the file of `winnow export`, and a block of columns. */
+/** The searches of 0.9.0 go on at their continuations, and older exports and blocks of columns do no harm. */
 import { cpSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -20,8 +20,8 @@ function fileOf(release: string, name: string): string {
 }
 
 /** Each follows the first match of its search. */
-function continuationOf(release: string, name: string): string {
-  return JSON.parse(readFileSync(fileOf(release, 'search-continuations.json'), 'utf8'))[name];
+function continuationOf(name: string): string {
+  return JSON.parse(readFileSync(fileOf('0.9.0', 'search-continuations.json'), 'utf8'))[name];
 }
 
 beforeAll(async () => {
@@ -58,9 +58,7 @@ beforeAll(async () => {
     WINNOW_STORES_KAFKA: join(root, 'kafka'),
     WINNOW_CATALOG_FILE: join(root, 'catalog.db'),
     WINNOW_COLUMNS_FOLDER: join(root, 'columns'),
-    WINNOW_CONTINUATION_KEYS: ['third', 'fourth', 'fifth', 'sixth', 'seventh', 'eighth', 'ninth']
-      .map((nth) => `a key of the ${nth} release`)
-      .join(),
+    WINNOW_CONTINUATION_KEYS: 'a key of the ninth release',
   });
 });
 
@@ -82,51 +80,30 @@ async function search(topic: string, members: object) {
 }
 
 it.each([
-  ['0.3.0', 'oldest', [57, 107, 157]],
-  ['0.3.0', 'newest', [107, 57, 7]],
-  ['0.4.0', 'oldest', [57, 107, 157]],
-  ['0.4.0', 'newest', [107, 57, 7]],
-  ['0.5.0', 'oldest', [57, 107, 157]],
-  ['0.5.0', 'newest', [107, 57, 7]],
-  ['0.6.0', 'oldest', [57, 107, 157]],
-  ['0.6.0', 'newest', [107, 57, 7]],
-  ['0.7.0', 'oldest', [57, 107, 157]],
-  ['0.7.0', 'newest', [107, 57, 7]],
-  ['0.8.0', 'oldest', [57, 107, 157]],
-  ['0.8.0', 'newest', [107, 57, 7]],
-  ['0.9.0', 'oldest', [57, 107, 157]],
-  ['0.9.0', 'newest', [107, 57, 7]],
-])('goes on with a search of %s from the %s record', async (release, order, offsets) => {
-  const continuation = continuationOf(release, order);
+  ['oldest', [57, 107, 157]],
+  ['newest', [107, 57, 7]],
+])('goes on with a search of 0.9.0 from the %s record', async (order, offsets) => {
+  const continuation = continuationOf(order);
   const found = await search('orders', { filter_text: 'kind == 7', order, continuation });
   expect(found).toMatchObject({ offsets, last: { frame: 'end', is_complete: true } });
 });
 
 it.each([
-  ['0.3.0', 'oldest', [1, 2, 4], { is_complete: true }],
-  ['0.3.0', 'newest', [1, 0], { is_complete: false, partitions: [{ unread: { start: 3, end: 6 } }] }],
-  ['0.4.0', 'oldest', [1, 2, 4], { is_complete: true }],
-  ['0.4.0', 'newest', [2, 1, 0], { is_complete: true }],
-  ['0.5.0', 'oldest', [1, 2, 4], { is_complete: true }],
-  ['0.5.0', 'newest', [2, 1, 0], { is_complete: true }],
-  ['0.6.0', 'oldest', [1, 2, 4], { is_complete: true }],
-  ['0.6.0', 'newest', [2, 1, 0], { is_complete: true }],
-  ['0.7.0', 'oldest', [1, 2, 4], { is_complete: true }],
-  ['0.7.0', 'newest', [2, 1, 0], { is_complete: true }],
-  ['0.8.0', 'oldest', [1, 2, 4], { is_complete: true }],
-  ['0.8.0', 'newest', [2, 1, 0], { is_complete: true }],
-  ['0.9.0', 'oldest', [1, 2, 4], { is_complete: true }],
-  ['0.9.0', 'newest', [2, 1, 0], { is_complete: true }],
-])('looks past the `until` of a search of %s from the %s record', async (release, order, offsets, last) => {
-  const [until, continuation] = [{ timestamp: START_US + 50 }, continuationOf(release, `${order} with until`)];
-  expect(await search('late', { filter_text: 'true', order, until, continuation })).toMatchObject({ offsets, last });
+  ['oldest', [1, 2, 4]],
+  ['newest', [2, 1, 0]],
+])('looks past the `until` of a search of 0.9.0 from the %s record', async (order, offsets) => {
+  const [until, continuation] = [{ timestamp: START_US + 50 }, continuationOf(`${order} with until`)];
+  expect(await search('late', { filter_text: 'true', order, until, continuation })).toMatchObject({
+    offsets,
+    last: { is_complete: true },
+  });
 });
 
 it.each([
   ['oldest', [1, 2, 4]],
   ['newest', [2, 1, 0]],
 ])('goes on with a search of 0.9.0 with `read_to_end` from the %s record', async (order, offsets) => {
-  const continuation = continuationOf('0.9.0', `${order} with until, to the end`);
+  const continuation = continuationOf(`${order} with until, to the end`);
   const members = { filter_text: 'true', order, until: { timestamp: START_US + 50 }, read_to_end: true, continuation };
   expect(await search('late', members)).toMatchObject({ offsets, last: { is_complete: true } });
 });
@@ -136,26 +113,26 @@ const BOTH = { source: { stream: 'kafka' }, topics: ['users', 'teams'] };
 /** The key `b` is in two partitions, and its older record at `users-1:1` no longer comes. */
 const SPLIT_KEY = { is_complete: true };
 
-describe.each(['0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0', '0.9.0'])('release %s', (release) => {
+describe('0.9.0 with `latest` or several topics', () => {
   it.each([
     ['latest', { ...ONE, latest: true }, 'users-0:2 users-1:2 users-0:3 users-0:4', SPLIT_KEY],
     ['topics', { ...BOTH, limit: 4 }, 'users-0:0 users-1:0 teams-0:1 users-0:1', { stop: 'limit' }],
     ['latest of topics', { ...BOTH, latest: true }, 'teams-0:2 users-0:2 users-1:2 users-0:3 users-0:4', SPLIT_KEY],
   ])('goes on with its search for %s', async (name, members, places, last) => {
-    const continuation = continuationOf(release, name);
+    const continuation = continuationOf(name);
     const found = await search('users', { store: 'kafka', filter_text: 'true', continuation, ...members });
     expect(found).toMatchObject({ places: places.split(' '), last });
   });
 });
 
 /** These continuations also hold the partitions that the key has chosen, and what retention had taken. */
-describe.each(['0.8.0', '0.9.0'])('release %s', (release) => {
+describe('0.9.0 with `key` or `since`', () => {
   it.each([
     ['key', 'accounts', { key: 'account-7' }, 'accounts-3:28 accounts-3:55', undefined],
     ['key in a small topic', 'users', { key: 'b' }, 'users-1:1 users-0:4', undefined],
     ['deleted records', 'trimmed', { order: 'newest', since: { timestamp: 1e6 } }, 'trimmed-0:5', 'records_deleted'],
   ])('goes on with its search for %s, and keeps its warning', async (name, topic, members, places, reason) => {
-    const place = { store: 'kafka', source: { stream: 'kafka', topic }, continuation: continuationOf(release, name) };
+    const place = { store: 'kafka', source: { stream: 'kafka', topic }, continuation: continuationOf(name) };
     const found = await search(topic, { ...place, filter_text: 'true', ...members });
     expect(found).toMatchObject({ places: places.split(' '), last: { stop: 'end_of_range' } });
     expect(found.last.warnings).toEqual(reason && [expect.objectContaining({ reason })]);
@@ -171,7 +148,7 @@ it.each([
   ['latest, newest first', 'teams', { latest: true, order: 'newest' }, [1]],
   ['latest with until', 'teams', { latest: true, until: { timestamp: 1_015_000 } }, [1]],
 ])('goes on with the search of 0.9.0 for %s', async (name, topic, members, offsets) => {
-  const place = { store: 'kafka', source: { stream: 'kafka', topic }, continuation: continuationOf('0.9.0', name) };
+  const place = { store: 'kafka', source: { stream: 'kafka', topic }, continuation: continuationOf(name) };
   const found = await search(topic, { ...place, filter_text: 'true', ...members });
   expect(found).toMatchObject({ offsets, last: { stop: 'end_of_range' } });
 });

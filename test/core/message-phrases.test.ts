@@ -1,11 +1,8 @@
-/** Commands look for some phrases in a service's messages, and an alert names a log line. Reword only around them. */
+/** Commands look for some phrases in a service's messages, and the manual names a log line. Reword only around them. */
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 
 const PHRASES: Readonly<Record<string, readonly string[]>> = {
-  'server/http/app.ts': ["'Unknown path"],
-  'server/http/route.ts': ['`Unknown query parameter'],
-  'api/check.ts': ['`${name} is not a known member', '`${unknown} is not a known member', "'The body'"],
   'connectors/kafka/client/refusal-reason.ts': ["'refuses the user'", "'or the password'", "'The broker says:'"],
   'views/proxy/fetch/serving.ts': ['`view ${'],
   'app/service.ts': ['the catalog is new'],
