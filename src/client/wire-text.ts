@@ -4,9 +4,6 @@
  */
 import { refuse } from '../core/error-codes.js';
 
-/** Bytes turned into characters at a time: more arguments than this overflow the stack of some engines. */
-const CHARACTERS_AT_ONCE = 8192;
-
 /** Serializes a request body, which may contain `Uint8Array`s and `bigint`s anywhere. */
 export function wireText(body: unknown): string {
   return JSON.stringify(body, function (this: Record<string, unknown>, key, value: unknown) {
@@ -46,23 +43,11 @@ function checkKey(record: GivenRecord | undefined): void {
     refuse('invalid_request', "A record's `key` must be a Uint8Array, not a string. Put text in `key_text`.");
 }
 
-export function base64Of(bytes: Uint8Array & { toBase64?(): string }): string {
-  // Older browsers lack this much faster method.
-  if (bytes.toBase64 !== undefined) return bytes.toBase64();
-  let characters = '';
-  for (let start = 0; start < bytes.length; start += CHARACTERS_AT_ONCE) {
-    characters += String.fromCharCode(...bytes.subarray(start, start + CHARACTERS_AT_ONCE));
-  }
-  return btoa(characters);
+export function base64Of(bytes: Uint8Array): string {
+  return bytes.toBase64();
 }
 
 /** Decodes base64. Throws if the text is invalid. */
 export function bytesOf(base64: string): Uint8Array {
-  // Older browsers lack this much faster function.
-  const native = Uint8Array as { fromBase64?(base64: string): Uint8Array };
-  if (native.fromBase64 !== undefined) return native.fromBase64(base64);
-  const characters = atob(base64);
-  const bytes = new Uint8Array(characters.length);
-  for (let i = 0; i < bytes.length; i++) bytes[i] = characters.charCodeAt(i);
-  return bytes;
+  return Uint8Array.fromBase64(base64);
 }

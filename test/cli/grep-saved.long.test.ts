@@ -24,7 +24,7 @@ it.each([
   ['-i', 'škoda'],
   ['--codec=text', String.raw`payload.contains("Jos\u00e9")`],
   ['--codec=text', String.raw`payload.matches(r"Jos\x{e9}")`],
-])('exits with 2 for %s %s in Windows-1252, on every Node', async (flag, text) => {
+])('exits with 2 for %s %s in Windows-1252', async (flag, text) => {
   const line = Buffer.from('Jos\xe9 paid 5\x80, don\x92t tell \x8akoda\n', 'latin1');
   expect(await winnow(['grep', flag, text], line)).toMatchObject({ code: 2, error: expect.stringContaining('line 1') });
 });

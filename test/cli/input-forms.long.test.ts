@@ -125,9 +125,9 @@ describe.each([
     expect(await read(encode(`[\r\n ${A}]`))).toEqual([`2:${A}`]);
   });
 
-  it('spoils a record with half a pair, and reports a cut', async () => {
-    const records = await read(encode('"\ud83d"\n1\n2').subarray(0, -1), { encoding: 'latin1' });
-    expect(records).toEqual(['1:"\xff"', '2:1', '!The UTF-16 text is cut off.']);
+  it('reports half a pair, and a cut', async () => {
+    expect(await read(encode('"\ud83d"\n1'))).toEqual(['!The UTF-16 text is damaged.']);
+    expect(await read(encode('1\n2').subarray(0, -1))).toEqual(['1:1', '!The UTF-16 text is cut off.']);
   });
 });
 

@@ -53,7 +53,7 @@ it('restores a backup with a byte order mark, and names UTF-16', async () => {
 });
 
 it.each([
-  [Buffer.from('a\r\nb\r\nKöln', 'latin1'), 'is not UTF-8: line 3 may be in Windows-1252'],
+  [Buffer.from('a\r\nb\r\nKöln', 'latin1'), 'is not UTF-8. Save it as UTF-8'],
   [Buffer.from('a = 1', 'utf16le'), 'UTF-16 without a byte order mark'],
   [inUtf16('a').subarray(0, -1), 'damaged UTF-16'],
   [inUtf16('\uD83Ea'), 'damaged UTF-16'],

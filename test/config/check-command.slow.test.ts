@@ -68,7 +68,7 @@ const PROXY = 'kafka.listen = "127.0.0.1:0"\nkafka.broker = "127.0.0.1:1"';
 it.each([
   ['http.prot = 1', 'http.prot: unknown key'],
   [Buffer.from('\uFEFFhttp.prot = 1', 'utf16le'), 'http.prot: unknown key'],
-  [Buffer.from('[catalog]\r\nfile = "Köln.db"', 'latin1'), 'is not UTF-8: line 2'],
+  [Buffer.from('[catalog]\r\nfile = "Köln.db"', 'latin1'), 'is not UTF-8'],
   ['catalog.file = "missing/c.db"', 'The folder of catalog.file'],
   ['catalog.url = "postgres://127.0.0.1:1/w?sslmode=x"', 'needs an sslmode'],
   [PROXY, 'Set catalog.file or catalog.url'],

@@ -156,7 +156,7 @@ export async function* chunksOf(
     refuseEach(options);
     return yield* (await import('./avro-file.js')).avroChunks(all, baseOffset, isSealed);
   }
-  const text = encoding?.startsWith('utf-16') ? fromUtf16(all, encoding === 'utf-16be', isSealed) : all;
+  const text = encoding?.startsWith('utf-16') ? fromUtf16(all, encoding, isSealed) : all;
   if (options.each !== undefined)
     return yield* eachChunks(text, options.each, baseOffset, isSealed, reader.onRecoverableError?.bind(reader));
   const isJson = [undefined, 'auto', 'json'].includes(options.codec);

@@ -2,7 +2,7 @@
 import * as z from 'zod';
 import { WALL_CLOCK } from '../../core/clock.js';
 import { refuse } from '../../core/error-codes.js';
-import { wordsBeyondAscii } from '../search/grep/encoding.js';
+import { isBeyondAscii } from '../search/grep/encoding.js';
 import { intervalMsOf, microsOf } from '../search/time-options.js';
 import { CompactedTopics } from './compacted-topics.js';
 import { searchFindings } from './search-findings.js';
@@ -105,7 +105,7 @@ export const SEARCH: Tool<typeof INPUT> = {
       refuse('invalid_request', `since ${since} is not before until ${until}, so no record lies between them.`);
     const notes = viewsLeftOut.length > 0 ? [`These views are searched only by name: ${viewsLeftOut.join(', ')}.`] : [];
     const compacted = latest ? undefined : new CompactedTopics(fits, clientFor);
-    const isWide = wordsBeyondAscii(given.filter).length > 0;
+    const isWide = isBeyondAscii(given.filter);
     const misread = (): string[] => fits.filter((one) => isWide && hasOtherEncoding?.(one)).map(({ topic }) => topic);
     return searchFindings({ clientFor, options, compacted, countsMax: limit, misread }, signal, notes);
   },

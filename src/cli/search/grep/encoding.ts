@@ -17,13 +17,12 @@ const CONTINUATION_BYTES_MAX = 3;
 /** A numeric escape in a string literal or a regex, such as `\u00e9`, `\xe9` or `\x{e9}`. */
 const ESCAPE = /\\+(?:u([\da-f]{4})|x([\da-f]{2})|x\{([\da-f]{1,4})\})/gi;
 
-/** Returns the words of an expression that go beyond ASCII, in lower case: `josé` for `name == "José" && id > 7`. */
-export function wordsBeyondAscii(expression: string): string[] {
+/** True if an expression has a character beyond ASCII, also as an escape: `name == "José"` or `"Jos\u00e9"`. */
+export function isBeyondAscii(expression: string): boolean {
   const plain = expression.replaceAll(ESCAPE, (_, ...digits: (string | undefined)[]) =>
     String.fromCharCode(Number.parseInt(digits[0] ?? digits[1] ?? digits[2]!, 16)),
   );
-  const words = plain.toLowerCase().match(/(?:(?<!\\)\w|\P{ASCII})+/gu) ?? [];
-  return words.filter((word) => /\P{ASCII}/u.test(word));
+  return /\P{ASCII}/u.test(plain);
 }
 
 /** Watches one input, and reports its first line that isn't UTF-8. */
@@ -31,9 +30,9 @@ export class EncodingWatch {
   private readonly report: Report;
   private isDone: boolean;
 
-  constructor(words: readonly string[], report: Report) {
+  constructor(needsUtf8: boolean, report: Report) {
     this.report = report;
-    this.isDone = words.length === 0;
+    this.isDone = !needsUtf8;
   }
 
   async check(chunk: LineChunk): Promise<void> {

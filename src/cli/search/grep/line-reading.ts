@@ -44,7 +44,7 @@ export class LineReading {
     this.run = run;
     this.selection = selection;
     this.reports = reports;
-    this.encoding = new EncodingWatch(run.question.nonAsciiWords, reports.whole);
+    this.encoding = new EncodingWatch(run.question.needsUtf8, reports.whole);
   }
 
   /** Called again after each rotation. Until `turn` resolves (earlier inputs are done), it filters only one chunk. */

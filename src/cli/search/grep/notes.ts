@@ -100,9 +100,7 @@ async function hintsOf(
   );
   const otherCase = question.isText && !hasSelected ? await sample.letterCaseHint(payloads) : undefined;
   const undecoded =
-    question.isText && !hasSelected && question.nonAsciiWords.length > 0
-      ? await sample.undecodedHint(payloads)
-      : undefined;
+    question.isText && !hasSelected && question.needsUtf8 ? await sample.undecodedHint(payloads) : undefined;
   // If `-i` would find a match, drop the other hints, except for the warning that some records were never decoded.
   if (otherCase !== undefined) return undecoded === undefined ? [otherCase] : [otherCase, undecoded];
   if (undecoded !== undefined) hints.push(undecoded);

@@ -8,7 +8,7 @@ import { suggestionIn } from '../../../core/suggestion.js';
 import { EXPRESSIONS } from '../../../engine/filter/dialect/dialects.js';
 import { filterOf, type GivenFilter } from '../../filter-options.js';
 import type { GrepArguments } from './arguments.js';
-import { wordsBeyondAscii } from './encoding.js';
+import { isBeyondAscii } from './encoding.js';
 import { missingExpression } from './slips.js';
 import { lineBreakNote, searchFor, type TextList, textsOfArgument } from './texts.js';
 import { microsOf } from '../time-options.js';
@@ -19,8 +19,8 @@ export interface GrepQuery {
   readonly isText: boolean;
   readonly listWarnings: readonly string[];
   readonly lineBreakNote?: string | undefined;
-  /** The words of the expression or text that have non-ASCII characters. They match only in UTF-8 input. */
-  readonly nonAsciiWords: readonly string[];
+  /** True if the expression or text has non-ASCII characters. They match only in UTF-8 input. */
+  readonly needsUtf8: boolean;
   readonly isInverted: boolean;
   readonly sinceUs: number | undefined;
   readonly untilUs: number | undefined;
@@ -69,7 +69,7 @@ export function parseGrepQuery(argument: string, options: GrepArguments, listed?
     isText,
     listWarnings: listed?.warnings ?? [],
     lineBreakNote: isText && listed === undefined ? lineBreakNote(argument, ignoreCase) : undefined,
-    nonAsciiWords: wordsBeyondAscii(texts?.join('\n') ?? argument),
+    needsUtf8: isBeyondAscii(texts?.join('\n') ?? argument),
     isInverted,
     sinceUs,
     untilUs,

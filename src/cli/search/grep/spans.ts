@@ -75,7 +75,7 @@ export async function grepSpans(
   };
   const isForCommand = ({ start, end }: LineSpan): boolean =>
     (from.isDocker === true && mayHaveParts(file.source, start, end)) ||
-    (run.question.nonAsciiWords.length > 0 && !isUtf8Between(file.source, start, end));
+    (run.question.needsUtf8 && !isUtf8Between(file.source, start, end));
   const turns = readSpans(engine, {
     spans: textSpans(file.source, from.position, strideBytes, nextBytes),
     spansAhead: () => run.workers,

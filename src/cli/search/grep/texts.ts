@@ -1,14 +1,13 @@
 /** The texts of `-F` and `-f`, one on each line. A blank line is left out, because every record would have it. */
-import { isUtf8 } from 'node:buffer';
 import { existsSync } from 'node:fs';
 import { refuse } from '../../../core/error-codes.js';
 import { CEL_LIMITS, SEARCH_TEXTS_MAX } from '../../../core/limits/expression-limits.js';
 import { FILTER_TEXT_BYTES_MAX } from '../../../core/limits/limits.js';
 import { masked } from '../../../core/safe-text.js';
+import { savedText } from '../../../core/saved-text.js';
 import { shellWord } from '../../../core/shell-word.js';
-import { bytesOf, peek } from '../../input/bytes.js';
+import { bytesOf } from '../../input/bytes.js';
 import { troubleText } from '../../input/trouble.js';
-import { fromUtf16 } from '../../input/utf16.js';
 import { figure } from '../../terminal-text.js';
 import { type ListLine, listWarnings } from './list-shapes.js';
 
@@ -95,17 +94,16 @@ function distinct(lines: readonly ListLine[]): string[] {
 }
 
 async function textOf(path: string): Promise<string> {
-  const [head, all] = await peek(bytesOf(path, new AbortController().signal), ({ length }) => length >= 2);
-  const mark = head.toString('hex', 0, 2);
   const chunks: Buffer[] = [];
   let length = 0;
-  for await (const chunk of mark === 'fffe' || mark === 'feff' ? fromUtf16(all, mark === 'feff', true) : all) {
+  for await (const chunk of bytesOf(path, new AbortController().signal)) {
     length += chunk.length;
     if (length > FILE_BYTES_MAX) refuse('too_large', `It has over ${figure(FILE_BYTES_MAX)} bytes. ${SPLIT_ADVICE}`);
     chunks.push(chunk);
   }
-  const bytes = Buffer.concat(chunks);
-  if (!isUtf8(bytes) || bytes.includes(0))
-    refuse('invalid_request', 'It is neither UTF-8 nor UTF-16 with a byte order mark. Save it as UTF-8 text.');
-  return bytes.toString();
+  const text = savedText(Buffer.concat(chunks));
+  if (typeof text !== 'string') refuse('invalid_request', `It ${text.fault}.`);
+  // PowerShell's `>>` appends UTF-16 to any file. Such lines would find nothing.
+  if (text.includes('\0')) refuse('invalid_request', 'It has zero bytes, as lines in UTF-16 do. Save it as UTF-8.');
+  return text;
 }
