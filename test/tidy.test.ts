@@ -127,7 +127,6 @@ const LIBRARY_HOME: Record<string, string> = {
   '@modelcontextprotocol/server': 'cli',
   '@node-rs/crc32': 'segment',
   '@node-rs/xxhash': 'segment',
-  '@photostructure/sqlite': 'catalog',
   'close-with-grace': 'cli',
   'cbor-x': 'api',
   commander: 'cli',
@@ -356,8 +355,8 @@ describe('the imports', () => {
     const installed = Object.keys({ ...manifest.dependencies, ...manifest.optionalDependencies });
     // The build copies libraries in `devDependencies` into the bundle.
     const notBundled = Object.keys(LIBRARY_HOME).filter((name) => !(name in manifest.devDependencies));
-    // Native libraries import these, and would take any later version.
-    const pinnedOnly = ['@napi-rs/nice', 'node-gyp-build'];
+    // Piscina imports this one, and would take any later version.
+    const pinnedOnly = ['@napi-rs/nice'];
     expect([...notBundled, ...pinnedOnly].sort()).toEqual(installed.sort());
   });
 

@@ -43,7 +43,7 @@ export async function openCatalog(settings: CatalogLocation & CatalogSettings): 
 export async function openDatabase({ file, url, warn, followTls }: CatalogLocation): Promise<Database | undefined> {
   if (url !== '')
     return (await import('./db/postgres.js').catch(refuseMissingDriver)).openPostgres(url, warn, followTls);
-  if (file !== '') return (await import('./db/sqlite.js').catch(refuseMissingBinary)).openSqlite(file);
+  if (file !== '') return (await import('./db/sqlite.js')).openSqlite(file);
   return undefined;
 }
 
@@ -52,14 +52,5 @@ function refuseMissingDriver(thrown: NodeJS.ErrnoException): never {
   refuse(
     'catalog_unavailable',
     'A catalog in PostgreSQL needs the package pg, which is not installed. Run "npm install pg@8".',
-  );
-}
-
-function refuseMissingBinary(thrown: NodeJS.ErrnoException): never {
-  if (thrown.code !== 'ERR_DLOPEN_FAILED' && !thrown.message.startsWith('No native build was found')) throw thrown;
-  refuse(
-    'catalog_unavailable',
-    'A catalog in SQLite needs the package @photostructure/sqlite, which has no binary that runs on this system. ' +
-      'Use PostgreSQL (catalog.url), or Linux, macOS or Windows on x64 or arm64.',
   );
 }

@@ -135,13 +135,6 @@ it('has a worker that refuses to start if strings can become code', async () => 
   expect(code).toBe(1);
 });
 
-it('says what to do if the SQLite driver has no binary for this system', async () => {
-  project.write('catalog.db', '');
-  const variables = { WINNOW_CATALOG_FILE: project.path('catalog.db'), npm_config_platform: 'another' };
-  const { code, error } = await project.winnow(['catalog', 'check'], variables);
-  expect({ code, error }).toEqual({ code: 2, error: expect.stringContaining('Use PostgreSQL (catalog.url)') });
-});
-
 it('lets no dependency run an install script, so nothing is compiled or downloaded', () => {
   const { packages } = JSON.parse(readFileSync(join(ROOT, 'package-lock.json'), 'utf8'));
   const withScript = Object.keys(packages)

@@ -5,7 +5,7 @@
  * Each library has its own service, so that the outage can begin exactly at one of its requests.
  */
 import { join } from 'node:path';
-import { DatabaseSync } from '@photostructure/sqlite';
+import { DatabaseSync } from 'node:sqlite';
 import { afterAll, beforeAll, it } from 'vitest';
 import { Winnow } from '../../../src/client/client.js';
 import { freePorts } from '../../support/free-ports.js';

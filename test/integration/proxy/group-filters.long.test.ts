@@ -1,6 +1,6 @@
 /** A group's filter reaches only that group, and the group keeps it (docs/guides/filter-a-group.md). */
 import { join } from 'node:path';
-import { DatabaseSync } from '@photostructure/sqlite';
+import { DatabaseSync } from 'node:sqlite';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { winnow } from '../../support/command.js';
 import type { Consumer } from '../../support/consumers/driver.js';

@@ -93,7 +93,7 @@ describe('the next confirmation on SQLite', () => {
   it('sees a commit of another process', async () => {
     const file = create();
     const { confirm } = await replicaOn(openSqlite(file));
-    const script = `new (require('@photostructure/sqlite').DatabaseSync)(process.argv[1])
+    const script = `new (require('node:sqlite').DatabaseSync)(process.argv[1])
       .exec('UPDATE catalog_state SET catalog_position = 7')`;
     execFileSync(process.execPath, ['--eval', script, file]);
     expect(await confirm()).toBe(7);

@@ -12,8 +12,8 @@
  */
 import { existsSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
+import { DatabaseSync, type StatementSync } from 'node:sqlite';
 import { pathToFileURL } from 'node:url';
-import { DatabaseSync, type DatabaseSyncInstance, type StatementSyncInstance } from '@photostructure/sqlite';
 import { PROCESS_CLOCK } from '../../../core/clock.js';
 import { Refusal, refuse } from '../../../core/error-codes.js';
 import { RecentlyUsed } from '../../../core/recently-used.js';
@@ -131,9 +131,9 @@ class SqliteConnection implements Writer {
   /** The device and inode of the opened file, to notice if it is replaced. */
   readonly file: string | undefined;
   readonly #path: string;
-  readonly #connection: DatabaseSyncInstance;
+  readonly #connection: DatabaseSync;
   readonly #mode: 'IMMEDIATE' | 'DEFERRED';
-  readonly #prepared = new RecentlyUsed<StatementSyncInstance>(PREPARED_MAX, Infinity);
+  readonly #prepared = new RecentlyUsed<StatementSync>(PREPARED_MAX, Infinity);
   #beganAt = 0;
   #restsUntil = 0;
 
@@ -256,7 +256,7 @@ class SqliteConnection implements Writer {
     this.#statement(statement).run();
   }
 
-  #statement(text: string): StatementSyncInstance {
+  #statement(text: string): StatementSync {
     const known = this.#prepared.get(text);
     if (known !== undefined) return known;
     const statement = this.#connection.prepare(text);
@@ -297,30 +297,53 @@ function fromStore(value: SqlValue | Uint8Array): SqlValue {
   return typeof value === 'bigint' && Number.isSafeInteger(Number(value)) ? Number(value) : value;
 }
 
-/** Returns SQLite's name for an error, such as `SQLITE_BUSY`. It is empty if the error isn't SQLite's. */
-function codeOf(thrown: unknown): string {
-  return thrown instanceof Error && 'sqliteCodeName' in thrown ? String(thrown.sqliteCodeName) : '';
+/** SQLite's primary result codes (https://sqlite.org/rescode.html). */
+const CODES = {
+  PERM: 3,
+  BUSY: 5,
+  LOCKED: 6,
+  NOMEM: 7,
+  READONLY: 8,
+  IOERR: 10,
+  CORRUPT: 11,
+  FULL: 13,
+  CANTOPEN: 14,
+  PROTOCOL: 15,
+  NOLFS: 22,
+  AUTH: 23,
+  NOTADB: 26,
+};
+
+type CodeName = keyof typeof CODES;
+
+/** The primary result code is the low byte of the extended one, which the driver reports. */
+function hasCode(thrown: unknown, names: readonly CodeName[]): boolean {
+  return (
+    thrown instanceof Error &&
+    'errcode' in thrown &&
+    names.some((name) => CODES[name] === (Number(thrown.errcode) & 0xff))
+  );
 }
 
 function isBusy(thrown: unknown): boolean {
-  return /^SQLITE_(BUSY|LOCKED)/.test(codeOf(thrown));
+  return hasCode(thrown, ['BUSY', 'LOCKED']);
 }
 
 /** Error messages by SQLite result code. */
-const FAULTS: readonly (readonly [RegExp, string])[] = [
-  [/^SQLITE_(BUSY|LOCKED)/, 'another process has locked its file; try again'],
-  [/^SQLITE_FULL/, 'the disk is full; free some space'],
+const FAULTS: readonly (readonly [readonly CodeName[], string])[] = [
+  [['BUSY', 'LOCKED'], 'another process has locked its file; try again'],
+  [['FULL'], 'the disk is full; free some space'],
   [
-    /^SQLITE_(CANTOPEN|PERM|READONLY|AUTH)/,
+    ['CANTOPEN', 'PERM', 'READONLY', 'AUTH'],
     'its file cannot be opened for writing; check the permissions of the file and its folder',
   ],
-  [/^SQLITE_(CORRUPT|NOTADB)/, 'its file is damaged or is not a catalog; check catalog.file, or restore a backup'],
-  [/^SQLITE_(IOERR|NOMEM|PROTOCOL|NOLFS)/, 'reading or writing its file failed; check the disk and the free memory'],
+  [['CORRUPT', 'NOTADB'], 'its file is damaged or is not a catalog; check catalog.file, or restore a backup'],
+  [['IOERR', 'NOMEM', 'PROTOCOL', 'NOLFS'], 'reading or writing its file failed; check the disk and the free memory'],
 ];
 
 /** Converts file errors to `catalog_unavailable`. Returns other errors unchanged. */
 function refusalOf(thrown: unknown): unknown {
-  const fault = FAULTS.find(([code]) => code.test(codeOf(thrown)));
+  const fault = FAULTS.find(([names]) => hasCode(thrown, names));
   return fault === undefined ? thrown : unavailable(fault[1]);
 }
 

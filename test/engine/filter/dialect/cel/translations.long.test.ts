@@ -1,6 +1,6 @@
 /** The filter that is offered for pasted jq or SQL selects the same records as jq itself, or SQLite. */
 import { execFileSync } from 'node:child_process';
-import { DatabaseSync } from '@photostructure/sqlite';
+import { DatabaseSync } from 'node:sqlite';
 import * as fc from 'fast-check';
 import { afterAll, describe, expect, it } from 'vitest';
 import { SELECTED, verdictOf } from '../../../../../src/core/record/verdict.js';

@@ -1,5 +1,5 @@
 /** What all replicas and programs of one simulation share: time, chance, the source topic, the broker and the catalog. */
-import { DatabaseSync } from '@photostructure/sqlite';
+import { DatabaseSync } from 'node:sqlite';
 import { MIGRATIONS } from '../../../../../src/server/catalog/db/migrations.js';
 import { Refusal } from '../../../../../src/core/error-codes.js';
 import { API_VERSIONS, LIST_OFFSETS } from '../../../../../src/connectors/kafka/protocol/messages.js';
