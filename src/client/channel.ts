@@ -13,7 +13,7 @@ import { ClosedError, ConnectionError, ReplyError, ServiceError, WinnowError } f
 import { queryText } from './filters.js';
 import { type ListedRecord, toWireEntry } from './scan.js';
 import type { LeftOutRecord } from './sparse-scan.js';
-import { base64Of, checkRecordBytes, wireText } from './wire-text.js';
+import { checkRecordBytes, wireText } from './wire-text.js';
 
 /** A `filter` is a document or its text, so `` { id: 'eu', ...cel`region == "eu"` } `` is such an entry. */
 export type ChannelFilter = Omit<AddedFilter, 'filter'> & { filter?: string | object };
@@ -90,7 +90,7 @@ export class Channel {
     checkRecordBytes({ segments: [{ records }] });
     // `wireText` would first let a Buffer turn itself into an array of numbers.
     const encoded = records.map((one) =>
-      one.payload instanceof Uint8Array ? { ...one, payload: base64Of(one.payload) } : one,
+      one.payload instanceof Uint8Array ? { ...one, payload: one.payload.toBase64() } : one,
     );
     const reply = (await this.send({ text: wireText({ records: encoded }), expected: 'matches' })) as BatchReply;
     return { matches: new Map(reply.matches.map(({ id, offsets }) => [id, offsets])), leftOut: reply.left_out };

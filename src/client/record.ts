@@ -5,7 +5,6 @@ import { type HeaderValue, headerValueOf, TEXT_KEY_KIND } from '../core/record/h
 import type { PageRecord } from '../api/page.js';
 import { parseExactly } from './exact-parse.js';
 import { notJsonError } from './not-json.js';
-import { bytesOf } from './wire-text.js';
 
 const UTF8 = new TextDecoder('utf-8', { fatal: true });
 
@@ -74,7 +73,7 @@ export class WinnowRecord {
 }
 
 function binary(value: string | Uint8Array): Uint8Array {
-  return typeof value === 'string' ? bytesOf(value) : value;
+  return typeof value === 'string' ? Uint8Array.fromBase64(value) : value;
 }
 
 function headerOf({ key, key_kind: keyKind, value }: NonNullable<PageRecord['headers']>[number]): RecordHeader {

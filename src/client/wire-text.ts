@@ -9,7 +9,7 @@ export function wireText(body: unknown): string {
   return JSON.stringify(body, function (this: Record<string, unknown>, key, value: unknown) {
     // Read the member again, because `toJSON` has already converted a `Buffer`.
     const original = this[key];
-    if (original instanceof Uint8Array) return base64Of(original);
+    if (original instanceof Uint8Array) return original.toBase64();
     return typeof value === 'bigint' ? String(value) : value;
   });
 }
@@ -41,13 +41,4 @@ export function checkRecordBytes(body: {
 function checkKey(record: GivenRecord | undefined): void {
   if (typeof record?.key === 'string')
     refuse('invalid_request', "A record's `key` must be a Uint8Array, not a string. Put text in `key_text`.");
-}
-
-export function base64Of(bytes: Uint8Array): string {
-  return bytes.toBase64();
-}
-
-/** Decodes base64. Throws if the text is invalid. */
-export function bytesOf(base64: string): Uint8Array {
-  return Uint8Array.fromBase64(base64);
 }

@@ -64,8 +64,8 @@ function claimedLifeMs(jwt: string): number {
 /** The signature isn't checked. A token that is no JWT has no claims. */
 export function claimsOf(jwt: string): Partial<oauth.IDToken> {
   try {
-    const binary = atob(jwt.split('.')[1]!.replaceAll('-', '+').replaceAll('_', '/'));
-    return JSON.parse(new TextDecoder().decode(Uint8Array.from(binary, (byte) => byte.charCodeAt(0)))) ?? {};
+    const claims = Uint8Array.fromBase64(jwt.split('.')[1]!, { alphabet: 'base64url' });
+    return JSON.parse(new TextDecoder().decode(claims)) ?? {};
   } catch {
     return {};
   }

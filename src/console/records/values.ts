@@ -104,9 +104,7 @@ export function storedBytes(record: SearchRecord, member: 'payload_base64' | 'ke
 }
 
 function bytesOf(base64: string, isCut: boolean): BytesValue {
-  const chars = atob(base64);
-  const bytes = new Uint8Array(chars.length);
-  for (let at = 0; at < chars.length; at += 1) bytes[at] = chars.charCodeAt(at);
+  const bytes = Uint8Array.fromBase64(base64);
   try {
     const text = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes, { stream: isCut });
     return { kind: 'bytes', bytes, text: text.includes('\0') ? undefined : text, isCut };

@@ -11,8 +11,7 @@ const DEPTH_MAX = 512;
  */
 export function exactText(given: unknown, check?: (key: string | number, member: unknown) => void, depth = 0): string {
   if (typeof given === 'bigint') return String(given);
-  if (typeNameOf(given) === 'Uint8Array')
-    return `"${btoa(Array.from(given as Uint8Array, (byte) => String.fromCharCode(byte)).join(''))}"`;
+  if (typeNameOf(given) === 'Uint8Array') return `"${Uint8Array.prototype.toBase64.call(given)}"`;
   if (given instanceof Date && Number.isNaN(given.getTime())) refuse('invalid_request', 'The Date is invalid.');
   const value = hasJsonForm(given) ? given.toJSON() : given;
   if (value === null || typeof value === 'string' || typeof value === 'boolean' || Number.isFinite(value))
