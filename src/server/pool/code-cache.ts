@@ -1,13 +1,15 @@
 /**
  * Caches V8's bytecode on disk between starts. One file holds the bytecode of all scripts of an installation:
  *
- *     [[path, digest, length], …] as a line of JSON │ the first script's code │ the second's │ …
+ *     [[path, digest, length, isEarly], …] as a line of JSON │ the first script's code │ the second's │ …
  *
  * Invariants:
  * - V8 verifies only the source's length, and not the bytecode. So bytecode is used only if a digest over the Node
  *   build, the source and the bytecode matches.
  * - Nothing is saved once V8 has flushed bytecode, as it does for functions that haven't run for some garbage
  *   collections. The file would lack the startup code, and no later start would repair it, since no script is missing.
+ * - Code from an early save is saved again when a later command exits. On a busy machine, the early save may come
+ *   before the startup code has run.
  */
 import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
@@ -22,6 +24,8 @@ const FORMAT = 'unflushed';
 interface Entry {
   readonly digest: string;
   readonly code: Buffer;
+  /** True if the command that saved it was still running. */
+  readonly isEarly: boolean;
 }
 
 let flushWatches = 0;
@@ -33,6 +37,7 @@ export class CodeCache {
   private readonly compiled = new Map<string, { readonly source: Buffer; readonly script: Script }>();
   private readonly hasFlushed = watchForFlush();
   private hasMissed = false;
+  private hasEarlyCode = false;
 
   constructor(folder: string, installation: string) {
     this.path = join(folder, `${this.digestOf(installation).slice(0, 16)}.code`);
@@ -44,18 +49,21 @@ export class CodeCache {
     const isSound = entry !== undefined && entry.digest === this.digestOf(source, entry.code);
     const script = new Script(source.toString(), { filename, ...(isSound && { cachedData: entry.code }) });
     this.hasMissed ||= script.cachedDataRejected !== false;
+    this.hasEarlyCode ||= entry?.isEarly === true;
     this.compiled.set(filename, { source, script });
     return script;
   }
 
   /** Writes the file if it lacked a script. A later call saves more, because V8 compiles a function when it first runs. */
-  save(): void {
+  save(when: 'early' | 'exit'): void {
+    const isEarly = when === 'early';
+    const isWanted = this.hasMissed || (this.hasEarlyCode && !isEarly);
     // After a change of V8's flags, the code would be of no use to the next start.
-    if (!this.hasMissed || nodeIdentity() !== this.node || this.hasFlushed()) return;
+    if (!isWanted || nodeIdentity() !== this.node || this.hasFlushed()) return;
     writeCodeFile(this.path, () => {
       for (const [filename, { source, script }] of this.compiled) {
         const code = script.createCachedData();
-        this.entries.set(filename, { digest: this.digestOf(source, code), code });
+        this.entries.set(filename, { digest: this.digestOf(source, code), code, isEarly });
       }
       return bytesOf([...this.entries].filter(([filename]) => existsSync(filename)));
     });
@@ -86,7 +94,7 @@ function nodeIdentity(): string {
 }
 
 function bytesOf(entries: readonly (readonly [string, Entry])[]): Buffer {
-  const list = entries.map(([filename, { digest, code }]) => [filename, digest, code.length]);
+  const list = entries.map(([filename, { digest, code, isEarly }]) => [filename, digest, code.length, isEarly]);
   return Buffer.concat([Buffer.from(`${JSON.stringify(list)}\n`), ...entries.map(([, { code }]) => code)]);
 }
 
@@ -96,8 +104,8 @@ function entriesOf(bytes: Buffer | undefined): Map<string, Entry> {
   if (bytes === undefined) return entries;
   let at = bytes.indexOf('\n') + 1;
   try {
-    for (const [filename, digest, length] of JSON.parse(bytes.toString('utf8', 0, at))) {
-      entries.set(filename, { digest, code: bytes.subarray(at, at + length) });
+    for (const [filename, digest, length, isEarly] of JSON.parse(bytes.toString('utf8', 0, at))) {
+      entries.set(filename, { digest, code: bytes.subarray(at, at + length), isEarly });
       at += length;
     }
     return entries;

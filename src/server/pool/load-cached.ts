@@ -26,8 +26,8 @@ export function loadCached<Exports>(entry: string, saves: boolean): Exports {
   const bundle = dirname(entry);
   const cache = new CodeCache(folder, bundle);
   if (saves) {
-    setTimeout(() => cache.save(), EARLY_SAVE_MS).unref();
-    process.once('exit', () => cache.save());
+    setTimeout(() => cache.save('early'), EARLY_SAVE_MS).unref();
+    process.once('exit', () => cache.save('exit'));
   }
   const loadedByNode = createRequire(entry).cache;
   const modules = new Map<string, { exports: unknown } | undefined>(Object.entries(loadedByNode));

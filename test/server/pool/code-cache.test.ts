@@ -7,6 +7,7 @@ import { createHash } from 'node:crypto';
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { cachedDataVersionTag } from 'node:v8';
 import { Script } from 'node:vm';
 import { afterAll, afterEach, expect, it, vi } from 'vitest';
@@ -34,7 +35,7 @@ function plant({ source = GENUINE, version = process.version, format = 'unflushe
   const start = (name = script): unknown => {
     const cache = new CodeCache(folder, root);
     const result = cache.compile(name, Buffer.from(GENUINE)).runInThisContext();
-    cache.save();
+    cache.save('exit');
     return result;
   };
   // V8 remembers a script by its name, so another one makes the file.
@@ -67,6 +68,29 @@ it("runs the code in the user's own file, and leaves the file alone", () => {
   const { ino } = fs.statSync(file);
   expect(start()).toBe('planted');
   expect(fs.statSync(file).ino).toBe(ino);
+});
+
+it("completes the code of an early save once, at a later command's exit", () => {
+  const root = newFolder();
+  const [folder, script] = [join(root, 'code'), join(root, 'script.cjs')];
+  fs.writeFileSync(script, '');
+  // V8 remembers a script that this process has compiled, so each start is a process.
+  const program = `
+    import { CodeCache } from ${JSON.stringify(pathToFileURL('dist/src/server/pool/code-cache.js'))};
+    const [folder, script, when, called] = process.argv.slice(1);
+    const cache = new CodeCache(folder, 'installation');
+    const functions = cache.compile(script, Buffer.from('[() => [1], () => [2]]')).runInThisContext();
+    functions[called]?.();
+    cache.save(when);`;
+  function sizeAfter(when, called = '') {
+    execFileSync(process.execPath, ['--input-type=module', '-e', program, folder, script, when, called]);
+    return fs.statSync(join(folder, fs.readdirSync(folder)[0]!)).size;
+  }
+  const early = sizeAfter('early');
+  expect(sizeAfter('early', '0')).toBe(early);
+  const complete = sizeAfter('exit', '0');
+  expect(complete).toBeGreaterThan(early + 20);
+  expect(sizeAfter('exit', '1')).toBe(complete);
 });
 
 const SPOILED: Record<string, (cache: ReturnType<typeof plant>) => unknown> = {
