@@ -1,6 +1,7 @@
 /** Derives the table of CEL functions in the docs, and the console's list of them, from their declarations. */
 import { parametersAt } from '../engine/filter/functions/call.js';
 import type { CelFunction, Example, Parameter, Signature } from '../engine/filter/functions/declaration.js';
+import { IP_NOTATIONS } from '../engine/filter/functions/ip-addresses.js';
 import { FUNCTIONS } from '../engine/filter/functions/table.js';
 import type { ValueType } from '../engine/filter/functions/value-types.js';
 import { code, codeList, table } from './markdown.js';
@@ -19,6 +20,13 @@ const SAMPLED_TYPES: Readonly<Record<ValueType, readonly string[]>> = {
   'a time': ['timestamp'],
   'a duration': ['duration'],
 };
+
+/**
+ * The functions whose result has a type that no sampled field has. Their methods take a parameter of that name, and are
+ * offered only for it: the checker takes any string for a range, but hardly any field is one.
+ */
+const SPECIAL_RESULTS: ReadonlyMap<string, string> = new Map([...IP_NOTATIONS, ['or', 'optional']]);
+const SPECIAL_TYPES: ReadonlySet<string> = new Set(SPECIAL_RESULTS.values());
 
 /** The whole table in Markdown. */
 export function functionTable(): string {
@@ -62,12 +70,16 @@ function visible(text: string): string {
 export function consoleFunctions(): string {
   const rows = Array.from(FUNCTIONS.values(), (declared) => {
     const { name, form, description, overloads } = declared;
-    const targets = parametersAt(overloads, 0).flatMap(({ types }) => types.flatMap((type) => SAMPLED_TYPES[type]));
+    const targets = parametersAt(overloads, 0).flatMap((target) =>
+      SPECIAL_TYPES.has(target.name) ? target.name : target.types.flatMap((type) => SAMPLED_TYPES[type]),
+    );
+    const results = overloads.flatMap(({ gives }) => gives.flatMap((type) => SAMPLED_TYPES[type]));
     const row = {
       name,
       description,
       call: completionOf(declared),
       ...(form === 'method' && { of: [...new Set(targets)] }),
+      gives: SPECIAL_RESULTS.has(name) ? [SPECIAL_RESULTS.get(name)] : [...new Set(results)],
     };
     return `  ${JSON.stringify(row)},\n`;
   });
@@ -78,8 +90,10 @@ export interface OfferedFunction {
   readonly description: string;
   /** What is typed for it. The caret goes to the \`|\`. */
   readonly call: string;
-  /** For a method, the types of the fields that it is offered for. It is empty for a method of optional fields. */
+  /** For a method, the types that it is offered for: those of fields, or "optional", "address" or "range". */
   readonly of?: readonly string[];
+  /** The types that its result may have. */
+  readonly gives: readonly string[];
 }
 
 // oxfmt-ignore

@@ -37,7 +37,15 @@ test.each([
   ['headers[?"c', 'headers[?"ce-type"]'],
   ['customer.?name.', 'customer.?name.orValue()'],
   ['items[?0].has', 'items[?0].hasValue()'],
+  ['customer.?name.or(a.?b).', 'customer.?name.or(a.?b).orValue()'],
+  ['customer.?name.orValue("").sta', 'customer.?name.orValue("").startsWith("")'],
   ['cid', 'cidr("")'],
+  ['cidr("10.0.0.0/8").', 'cidr("10.0.0.0/8").containsIP()'],
+  ['id == 1 && cidr(")").masked().pre', 'id == 1 && cidr(")").masked().prefixLength()'],
+  ['ip(customer.name.trim()).isL', 'ip(customer.name.trim()).isLoopback()'],
+  ['timestamp(id).getH', 'timestamp(id).getHours()'],
+  ['base64.encode(id).', 'base64.encode(id).contains("")'],
+  ['customer.name.split(" ").', 'customer.name.split(" ").exists(x, )'],
   ['record.t', 'record.time'],
   ['headers["c', 'headers["ce-type"]'],
   ['status ', 'status == '],
@@ -61,8 +69,17 @@ test.each([
   expect(outcomes(text)[0]).toBe(outcome);
 });
 
-test.each(['// sta', 'search("sta', 'status == "PAID"', 'wrong sta', 'error 42 '])('`%s` gets none', (text) => {
-  expect(outcomes(text)).toEqual([]);
+test.each(['// sta', 'search("sta', 'status == "PAID"', 'wrong sta', 'error 42 ', 'size(items).', '(id).', 'id).'])(
+  '`%s` gets none',
+  (text) => {
+    expect(outcomes(text)).toEqual([]);
+  },
+);
+
+test('only a range is offered the methods of a range, and no others', () => {
+  expect(outcomes('customer.name.').join()).not.toMatch(/containsIP|isLoopback/);
+  const labels = suggestionsAfter('cidr("::/0").', FIELDS).map(({ label }) => label);
+  expect(labels).toEqual(['containsIP()', 'containsCIDR()', 'prefixLength()', 'masked()']);
 });
 
 test('only numbers and times are offered an order', () => {

@@ -97,6 +97,21 @@ export function begunPathFrom(tokens: readonly EditorToken[]): number | undefine
   return tokens[start]!.from;
 }
 
+/**
+ * If the tokens end with a call and a dot, as in `cidr("::/0").`, returns what its function may be called: first with
+ * the name before it as a namespace, as in `base64.encode`, and then without.
+ */
+export function calledNames(tokens: readonly EditorToken[]): string[] {
+  if (!endsWith(tokens, tokens.length, [')', '.'])) return [];
+  let depth = 0;
+  const open = tokens
+    .slice(0, -1)
+    .findLastIndex((token) => (depth += Number(is(token, ')')) - Number(is(token, '('))) === 0);
+  if (!endsWith(tokens, open, ['name'])) return [];
+  const name = tokens[open - 1]!.text;
+  return endsWith(tokens, open, ['name', '.', 'name']) ? [`${tokens[open - 3]!.text}.${name}`, name] : [name];
+}
+
 /** True where a condition or a first argument begins: at the start, or after `&&`, `||`, `!`, `(` or `exists(i,`. */
 export function awaitsOperand(tokens: readonly EditorToken[]): boolean {
   const end = tokens.length;

@@ -1,9 +1,10 @@
 /** Says what could be typed next in a filter: a field, an operator, a value or a function. */
 import { type KnownField, typesOf } from '../cel/fields.js';
-import { OFFERED_FUNCTIONS, type OfferedFunction } from '../cel/functions.js';
+import { OFFERED_FUNCTIONS } from '../cel/functions.js';
 import {
   awaitsOperand,
   begunPathFrom,
+  calledNames,
   comparedField,
   lastSubject,
   loopsIn,
@@ -120,8 +121,7 @@ function inOptionalPath({ text, tokens, touched, word, fields }: Typed): Suggest
       from,
     }));
   const methodFrom = word?.from ?? text.length;
-  const methods = text[methodFrom - 1] === '.' ? OFFERED_FUNCTIONS.filter(({ of }) => of?.length === 0) : [];
-  return [...paths, ...matching(suggestionsOf(methods, methodFrom), text)];
+  return [...paths, ...matching(text[methodFrom - 1] === '.' ? callsOf(methodFrom, ['optional']) : [], text)];
 }
 
 /** Suggests the rest of a path, or a new operand, or else an operator. */
@@ -132,7 +132,7 @@ function suggestNextToken(typed: Typed): Suggestion[] {
   if (pathFrom !== undefined)
     return matching(operandsAt(pathFrom, typed), text).concat(methodsAfterDot(pathFrom, typed));
   if (awaitsOperand(tokens)) return operandsAt(text.length, typed);
-  if (touched !== undefined) return [];
+  if (touched !== undefined) return methodsAfterCall(typed);
   const from = tokens.at(-1)!.to;
   const subject = fieldAt(typed, lastSubject(tokens));
   if (subject !== undefined) return operatorsOf(subject, from);
@@ -149,7 +149,15 @@ function methodsAfterDot(pathFrom: number, typed: Typed): Suggestion[] {
   const { text, word } = typed;
   const from = word?.from ?? text.length;
   const owner = text[from - 1] === '.' ? fieldAt(typed, { from: pathFrom, to: from - 1 }) : undefined;
-  return owner === undefined ? [] : matching(callsOf(from, owner), text);
+  return owner === undefined ? [] : matching(callsOf(from, typesOf(owner)), text);
+}
+
+/** For `cidr("::/0").` or `name.trim().sta`, the methods of what the call gives. */
+function methodsAfterCall({ text, tokens, word }: Typed): Suggestion[] {
+  const [called] = calledNames(word === undefined ? tokens : tokens.slice(0, -1)).flatMap((name) =>
+    OFFERED_FUNCTIONS.filter((one) => one.name === name),
+  );
+  return matching(callsOf(word?.from ?? text.length, called?.gives ?? []), text);
 }
 
 /** Keeps the suggestions that contain the typed text, ignoring case. Those that begin with it come first. */
@@ -159,15 +167,11 @@ function matching(suggestions: readonly Suggestion[], text: string): Suggestion[
   return [...suggestions.filter((one) => matchIndex(one) === 0), ...suggestions.filter((one) => matchIndex(one) > 0)];
 }
 
-/** The methods of `owner`, or else the functions. */
-function callsOf(from: number, owner?: KnownField): Suggestion[] {
+/** The methods of a value that has one of `types`, or else the functions. */
+function callsOf(from: number, types?: readonly string[]): Suggestion[] {
   const offered = OFFERED_FUNCTIONS.filter(({ of }) =>
-    owner === undefined ? of === undefined : typesOf(owner).some((type) => of?.includes(type)),
+    types === undefined ? of === undefined : types.some((type) => of?.includes(type)),
   );
-  return suggestionsOf(offered, from);
-}
-
-function suggestionsOf(offered: readonly OfferedFunction[], from: number): Suggestion[] {
   return offered.map(({ name, description, call }) => {
     const [before = '', after = ''] = call.split('|');
     return { label: `${name}()`, detail: description, from, before, after };
@@ -182,7 +186,7 @@ function operatorsOf(field: KnownField, from: number): Suggestion[] {
   const types = typesOf(field);
   const isOrdered = types.some((type) => ORDERED_TYPES.has(type));
   const marks = { ...EQUALITIES, ...(isOrdered && ORDERS), ...(types.includes('bool') && JOINS) };
-  const methods = callsOf(from, field).map((one) => ({ ...one, label: `.${one.label}`, before: `.${one.before}` }));
+  const methods = callsOf(from, types).map((one) => ({ ...one, label: `.${one.label}`, before: `.${one.before}` }));
   return types[0] === 'list' || types[0] === 'map' ? methods : [...marksOf(marks, from), ...methods];
 }
 

@@ -59,6 +59,17 @@ async function openOrders(): Promise<Page> {
 }
 
 describe('the editor', () => {
+  test('offers the methods of a range after `cidr`, and not after a string', async () => {
+    const page = await openOrders();
+    await page.keyboard.type('status.con');
+    await expectSoon(() => offered(page)).toEqual(['contains()']);
+    await retype(boxOf(page), 'cidr("10.0.0.0/8")');
+    await page.keyboard.type('.');
+    await expectSoon(() => offered(page)).toContain('containsIP()');
+    await page.keyboard.press('Tab');
+    await expectSoon(() => typed(page)).toBe('cidr("10.0.0.0/8").containsIP()');
+  });
+
   test('completes a field, an operator and a value by keyboard', async () => {
     const page = await openOrders();
     await page.keyboard.type('stat');

@@ -126,7 +126,7 @@ describe('the console', () => {
       .replace(/\|$/, '')
       .replace('|', 'b')
       .replaceAll(/, (?=[,)])/g, ', b');
-    const target = of === undefined ? '' : of.length === 0 ? 'a.?b.' : 'a.';
+    const target = of === undefined ? '' : of.includes('optional') ? 'a.?b.' : 'a.';
     const whole = target + filled.replace(/^or\(b\)/, 'or(a.?c).value()');
     expect(() => loweredIn('cel', `dyn(${whole}) != ""`)).not.toThrow();
   });
