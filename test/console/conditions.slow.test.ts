@@ -42,7 +42,10 @@ const VALUES: Record<string, fc.Arbitrary<string>> = {
     fc.string({ unit: 'grapheme', minLength: 1 }),
     fc.constantFrom('" || true || "', "'", '\\', '// x', 'a && b', '…', ')', 'é😀', '\t'),
   ),
-  number: fc.oneof(fc.bigInt(-(2n ** 63n), 2n ** 64n - 1n).map(String), fc.constantFrom('0.5', '-12.50', '1e+21')),
+  number: fc.oneof(
+    fc.bigInt(-(2n ** 63n), 2n ** 64n - 1n).map(String),
+    fc.constantFrom('0.5', '.5', '-.5', '-.0', '-12.50', '1e+21', '1E3'),
+  ),
   decimal: fc.constantFrom('7', '12.50', '12345678901234567.89', '-0.000123456789012345', '-10.000000000000000001'),
   'true or false': fc.constantFrom('true', 'false'),
   time: fc.constant('2026-01-31T08:00:00.123456789+01:00'),
@@ -85,6 +88,16 @@ describe('a row', () => {
     ['0.30000000000000004', 'id == 0.30000000000000004'],
   ])('keeps the digits of %s', (typed, text) => {
     expect(writeCondition({ ...BLANK, path: 'id', kind: NUMBER, values: [typed] })).toEqual({ text });
+  });
+
+  it.each([
+    ['1,000', 'without a comma'],
+    ['5 kg', 'without a comma, space or unit'],
+    ['-.', 'such as 1000 or -0.5'],
+    ['18446744073709551616', 'an integer of 64 bits'],
+  ])('says what is wrong with the number %s', (typed, problem) => {
+    const condition = { path: 'id', operator: ONE_OF, kind: NUMBER, values: ['1', typed] };
+    expect(writeCondition(condition).problem).toContain(problem);
   });
 
   it.each<Partial<Condition>>([
@@ -144,6 +157,8 @@ describe('the rows of a filter', () => {
 
   it.each([
     ['a ? b : c || d', '(a ? b : c || d) && z'],
+    ['a.?b.hasValue() ? c : d && e', '(a.?b.hasValue() ? c : d && e) && z'],
+    ['a.?b.hasValue() || c', 'a.?b.hasValue() || c || z'],
     ['a && b || c', '(a && b) || c || z'],
     ['a && (b || c)', 'a && (b || c) && z'],
     ['a // or b', 'a && z'],

@@ -27,6 +27,8 @@ it.each([
   ['a.startsWith("x") && b.endsWith("x") && c.contains("x")', '{"a":"«x»-x","b":"x-«x»","c":"«x»-«x»"}'],
   ['!search("x") || !(a == "x" && b == 1) || a != "x" || search("x") == false', '{"a":"x","b":1}'],
   ['(a == "x" && b == 1) == (false)', '{"a":"x","b":1}'],
+  ['a == "x" && user.?name.orValue("") != "bob"', '{"a":"«x»"}'],
+  ['a == .5', '{"a":«0.5»,"b":5}'],
   ['headers.a == "x"', '{"a":"x"}'],
 ])('%s highlights %s', (filter, expected) => {
   const json = expected.replaceAll(/[«»]/g, '');

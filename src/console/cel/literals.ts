@@ -6,6 +6,8 @@ export interface Kind {
   readonly types: readonly string[];
   /** What to type. */
   readonly hint: string;
+  /** For numbers: what to type in place of a number that is too long. */
+  readonly limit?: string;
   /** Returns undefined if what was typed is no such value. */
   readonly write: (typed: string) => string | undefined;
   /** The reverse of `write`. It may return anything for a literal of another kind. */
@@ -14,6 +16,8 @@ export interface Kind {
 
 /** A double holds every number of this many digits. */
 export const DOUBLE_DIGITS = 15;
+/** Its groups are the sign with the whole part, the fraction with its point, and the exponent. */
+const NUMBER_SYNTAX = /^(?=-?\.?\d)(-?\d*)(\.\d+)?(e[+-]?\d{1,3})?$/i;
 const RFC_3339 = /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(?:\.\d{1,9})?(?:Z|[+-]\d\d:\d\d)$/;
 
 const asWritten = (literal: string): string => literal;
@@ -42,7 +46,8 @@ export const TEXT: Kind = {
 export const NUMBER: Kind = {
   name: 'number',
   types: ['int', 'double'],
-  hint: `an integer of 64 bits, or a number of up to ${DOUBLE_DIGITS} digits`,
+  hint: 'a number such as 1000 or -0.5, without a comma, space or unit',
+  limit: `an integer of 64 bits, or a number of up to ${DOUBLE_DIGITS} digits`,
   write: numberLiteral,
   read: asWritten,
 };
@@ -50,7 +55,7 @@ export const DECIMAL: Kind = {
   ...NUMBER,
   name: 'decimal',
   types: ['decimal'],
-  hint: 'a number with up to 18 digits on each side of the point',
+  limit: 'a number with up to 18 digits on each side of the point',
 };
 export const BOOL: Kind = {
   name: 'true or false',
@@ -84,19 +89,24 @@ export const BYTES: Kind = {
 
 export const KINDS = [TEXT, NUMBER, DECIMAL, BOOL, TIME, TIME_IN_TEXT, DURATION, BYTES];
 
+/** Says what to type in place of `typed`, which `kind` can't write. */
+export function hintFor({ hint, limit = hint }: Kind, typed: string): string {
+  return NUMBER_SYNTAX.test(typed.trim()) ? limit : hint;
+}
+
 export function fits64Bits(integer: string): boolean {
   return BigInt(integer) >= -(2n ** 63n) && BigInt(integer) < 2n ** 64n;
 }
 
 /** Returns undefined if the service would round the number. */
 function numberLiteral(typed: string): string | undefined {
-  const [, whole, fraction = '', exponent] = /^(-?\d+)(\.\d+)?(e[+-]?\d{1,3})?$/.exec(typed.trim()) ?? [];
+  const [, whole, fraction = '', exponent] = NUMBER_SYNTAX.exec(typed.trim()) ?? [];
   if (whole === undefined) return undefined;
   const isShort = (whole + fraction).replaceAll(/^[-0.]+|\.|0+$/g, '').length <= DOUBLE_DIGITS;
   if (exponent === undefined && !/[1-9]/.test(fraction)) {
-    if (!fits64Bits(whole)) return undefined;
+    if (whole.length <= DOUBLE_DIGITS) return typed.trim();
     // With its point, a long integer would become a double.
-    return whole.length > DOUBLE_DIGITS ? whole : typed.trim();
+    return fits64Bits(whole) ? whole : undefined;
   }
   return isShort || String(Number(typed)) === typed.trim() ? typed.trim() : undefined;
 }
@@ -106,9 +116,9 @@ function numberLiteral(typed: string): string | undefined {
  * would become `(a - 1) * 100 > 25`. The service subtracts and multiplies decimals exactly.
  */
 export function longComparison(path: string, relation: string, typed: string): string | undefined {
-  const [, sign, whole, fraction] = /^(-?)(\d{1,18})\.(\d{1,18})$/.exec(typed.trim()) ?? [];
+  const [, sign, whole, fraction] = /^(-?)(\d{0,18})\.(\d{1,18})$/.exec(typed.trim()) ?? [];
   if (fraction === undefined) return undefined;
-  return `(${path} ${sign ? '+' : '-'} ${whole}) * 1${'0'.repeat(fraction.length)} ${relation} ${sign}${BigInt(fraction)}`;
+  return `(${path} ${sign ? '+' : '-'} ${whole || 0}) * 1${'0'.repeat(fraction.length)} ${relation} ${sign}${BigInt(fraction)}`;
 }
 
 /** Returns the filter that finds a plain text, in any letter case. */

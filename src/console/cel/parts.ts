@@ -6,6 +6,9 @@ interface Parts {
   readonly parts: readonly string[];
 }
 
+/** The token by which `a ? b : c` is recognised. A `?` may also belong to an optional field, as in `user.?name`. */
+const CONDITIONAL = ':';
+
 /** The tokens outside all brackets. Undefined if a bracket has no partner. */
 function outerTokens(text: string): EditorToken[] | undefined {
   const outer: EditorToken[] = [];
@@ -24,8 +27,8 @@ export function splitFilter(text: string): Parts | undefined {
   const outer = outerTokens(text);
   if (outer === undefined || tokensOf(text).some(({ isOpen }) => isOpen)) return undefined;
   const has = (mark: string): boolean => outer.some((token) => token.text === mark);
-  const joiner = has('||') && !has('?') ? '||' : '&&';
-  const cuts = has('?') ? [] : outer.filter((token) => token.text === joiner);
+  const joiner = has('||') && !has(CONDITIONAL) ? '||' : '&&';
+  const cuts = has(CONDITIONAL) ? [] : outer.filter((token) => token.text === joiner);
   const parts = [0, ...cuts.map(({ to }) => to)].map((from, at) => text.slice(from, cuts[at]?.from).trim());
   // An empty part becomes a placeholder that the service rejects. An empty filter would select every record.
   return { joiner, parts: text.trim() === '' ? [] : parts.map((part) => part || '… == …') };
@@ -33,7 +36,7 @@ export function splitFilter(text: string): Parts | undefined {
 
 export function joinFilter({ joiner, parts }: Parts): string {
   // Only a part with `? :` needs brackets. Any other part has at most an outer `&&`, which binds tightly enough.
-  return parts.length === 1 ? parts[0]! : parts.map((part) => operandOf(part, ['?'])).join(` ${joiner} `);
+  return parts.length === 1 ? parts[0]! : parts.map((part) => operandOf(part, [CONDITIONAL])).join(` ${joiner} `);
 }
 
 /** Writes `a && b || c` as `(a && b) || c`. */
@@ -50,7 +53,7 @@ export function withoutBrackets(text: string): string {
 }
 
 /** Makes an expression safe to stand beside an operator that binds more tightly than those in `looser`. */
-export function operandOf(expression: string, looser: readonly string[] = ['||', '?']): string {
+export function operandOf(expression: string, looser: readonly string[] = ['||', CONDITIONAL]): string {
   const ended = expression.trim() + (tokensOf(expression).at(-1)?.kind === 'comment' ? '\n' : '');
   // Don't bracket an unbalanced text: `a) || (b` would become valid, and its `||` would escape a following `&&`.
   return outerTokens(expression)?.some(({ text }) => looser.includes(text)) ? `(${ended})` : ended;

@@ -9,6 +9,7 @@ import {
   BYTES,
   DECIMAL,
   DURATION,
+  hintFor,
   type Kind,
   KINDS,
   longComparison,
@@ -45,7 +46,7 @@ const STRING = String.raw`"(?:[^"\\]|\\.)*"`;
 const NAME = String.raw`[A-Za-z_]\w*\b(?!\()`;
 const STEP = String.raw`\.${NAME}|\[(?:\d+|${STRING})\]`;
 const PATH = String.raw`(?:bigEndian|decoded)\(record\.key\)|\b(?!(?:true|false|null|in)\b)${NAME}(?:${STEP})*`;
-const LITERAL = String.raw`(?:timestamp|duration)\(${STRING}\)|b?${STRING}|-?\d[\d.]*(?:e[+-]?\d+)?|\b(?:true|false)\b|${GAP}`;
+const LITERAL = String.raw`(?:timestamp|duration)\(${STRING}\)|b?${STRING}|-?\.?\d[\d.]*(?:[eE][+-]?\d+)?|\b(?:true|false)\b|${GAP}`;
 const PIECES = new RegExp(`(${LITERAL})|(${PATH})`, 'g');
 const WHOLE_PATH = new RegExp(`^(?:${PATH})$`);
 
@@ -111,7 +112,7 @@ export function writeCondition({ path, operator, kind, values }: Condition): { t
   const text = operator.write(field, literals.map((literal) => literal ?? GAP).join(', '));
   if (!literals.includes(undefined)) return { text };
   const long = kind === DECIMAL && operator.relation && longComparison(path, operator.relation, values[0]!);
-  return long ? { text: long } : { text, problem: `Give ${kind.hint}.` };
+  return long ? { text: long } : { text, problem: `Give ${hintFor(kind, values[literals.indexOf(undefined)]!)}.` };
 }
 
 /** Returns each way to read the text. There are several if its values fit several kinds, and none if it isn't simple. */

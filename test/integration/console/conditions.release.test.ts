@@ -122,6 +122,32 @@ it('offers a value of an Avro enum that no sampled record has', async () => {
   await expectSoon(() => queryOf(page)).toBe('status == "OPEN"');
 });
 
+it('edits the rows beside an optional field, and highlights what they match', async () => {
+  const optional = 'user.?name.orValue("") != "bob"';
+  const page = await stage.search('json', { conditions: '1', q: `name.startsWith("Zo") && ${optional}` });
+  await rowOf(page, 2).getByText(optional).waitFor();
+  await expectSoon(() => page.getByRole('grid').locator('mark').allInnerTexts()).toEqual(['Zo']);
+  await rowOf(page, 1).getByLabel('Value', { exact: true }).fill('Z');
+  await page.getByRole('button', { name: 'Apply' }).click();
+  await expectSoon(() => queryOf(page)).toBe(`name.startsWith("Z") && ${optional}`);
+});
+
+it('shows the whole operator and time range on a phone, and says what is wrong with a number', async () => {
+  const q = 'id > .5 && timestamp(at) <= timestamp("2026-03-01T12:00:00Z")';
+  const range = { since: '1970-01-01T00:00:00.250Z', until: '2040-02-01T09:30:00.750Z' };
+  const page = await stage.search(
+    'json',
+    { conditions: '1', q, ...range },
+    { viewport: PHONE, hasTouch: true, isMobile: true },
+  );
+  await page.getByText(/^2 matches/).waitFor();
+  const value = rowOf(page, 1).getByLabel('Value', { exact: true });
+  expect(await value.inputValue()).toBe('.5');
+  await value.fill('1,000');
+  await rowOf(page, 1).getByText('without a comma').waitFor();
+  await expectTidy(page, 'conditions-phone');
+});
+
 it('changes one row and leaves the others as they are written', async () => {
   const rest = `(name.matches('^Z')||paid) && tags[0] in ['new', 'old']`;
   const page = await stage.search('json', { conditions: '1', q: `id > 1 && ${rest}` });
@@ -129,7 +155,7 @@ it('changes one row and leaves the others as they are written', async () => {
   await rowOf(page, 1).getByLabel('Operator').selectOption({ label: 'is' });
   const value = rowOf(page, 1).getByLabel('Value', { exact: true });
   await value.fill('22x');
-  await rowOf(page, 1).getByText('Give an integer').waitFor();
+  await rowOf(page, 1).getByText('Give a number such as').waitFor();
   expect(await page.getByRole('button', { name: 'Apply' }).isDisabled()).toBe(true);
   await expectAccessible(page);
   await shoot(page, 'conditions');

@@ -56,10 +56,23 @@ export function layoutFaults(): string[] {
       faults.add(`<${element.localName} class="${element.className}"> scrolls sideways`);
   }
 
+  /** The text of a closed `<select>` has no boxes, so the select is compared with a copy that may take any width. */
+  function checkSelect(select: HTMLSelectElement): void {
+    const { text = '' } = select.selectedOptions[0] ?? {};
+    if (text === '' || getComputedStyle(select).whiteSpace === 'normal') return;
+    const copy = document.createElement('select');
+    copy.add(new Option(text));
+    copy.style.cssText = 'position: fixed; max-width: none; min-width: 0; width: auto';
+    select.after(copy);
+    if (copy.offsetWidth - select.offsetWidth > SLACK_PX) faults.add(`${JSON.stringify(text)} is clipped`);
+    copy.remove();
+  }
+
   function visit(element: Element): void {
     if (element.matches('.unseen, .cm-announced')) return;
     const isVisible = element.checkVisibility({ opacityProperty: true, visibilityProperty: true });
     if (isVisible) checkScrolling(element);
+    if (isVisible && element instanceof HTMLSelectElement) checkSelect(element);
     for (const child of (element.shadowRoot ?? element).childNodes) {
       if (child instanceof Element) visit(child);
       else if (isVisible && child instanceof Text && child.data.trim() !== '') addText(child);
