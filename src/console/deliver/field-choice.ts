@@ -8,9 +8,15 @@ export interface FieldChoice {
   readonly list: 'keep' | 'hide';
   readonly ticked: readonly string[];
   readonly hashed: readonly string[];
+  /** The text in "Another path". It counts as ticked while it is typed, so leaving the input changes nothing. */
+  readonly typing?: string;
 }
 
 export const NOTHING_TICKED: FieldChoice = { list: 'keep', ticked: [], hashed: [] };
+
+export function tickedPaths({ ticked, typing = '' }: FieldChoice): readonly string[] {
+  return typing.trim() === '' ? ticked : [...new Set([...ticked, typing.trim()])];
+}
 
 const HASHED_TYPES: ReadonlySet<string> = new Set(['string', 'bytes', 'uuid']);
 
@@ -18,7 +24,9 @@ const HASHED_TYPES: ReadonlySet<string> = new Set(['string', 'bytes', 'uuid']);
  * Returns undefined if nothing is ticked, because an empty `keep` hides nothing. For the same reason, the hashed paths
  * are also put into `keep`. `keep` allows no `**`, so the service rejects a choice that has only `**` paths.
  */
-export function listsOfChoice({ list, ticked, hashed }: FieldChoice): FieldLists | undefined {
+export function listsOfChoice(choice: FieldChoice): FieldLists | undefined {
+  const { list, hashed } = choice;
+  const ticked = tickedPaths(choice);
   if (ticked.length + hashed.length === 0) return undefined;
   const kept = [...new Set([...ticked, ...hashed.filter((path) => !stepsOf(path).includes('**'))])];
   const listed = list === 'hide' ? ticked : kept.length > 0 ? kept : hashed;

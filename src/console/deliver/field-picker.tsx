@@ -7,7 +7,7 @@ import { useSession } from '../parts/session.js';
 import { Loaded } from '../parts/states.js';
 import { useLoad } from '../parts/use-load.js';
 import { Visible } from '../records/value-text.js';
-import { type FieldChoice, isFoundBy, isInside, NOTHING_TICKED, offeredPaths } from './field-choice.js';
+import { type FieldChoice, isFoundBy, isInside, NOTHING_TICKED, offeredPaths, tickedPaths } from './field-choice.js';
 
 const LISTS = [
   ['keep', 'Keep only the ticked fields', 'Safer: it also hides what the producer adds later.'],
@@ -27,17 +27,13 @@ export function FieldPicker({ place, codec, choice, onChoose }: PickerProps): VN
   const [typed, setTyped] = useState<readonly string[]>([...choice.ticked, ...choice.hashed]);
   const group = useId();
   const offers = new Map([...typed.map((path) => [path, true] as const), ...offeredPaths(sample.value)]);
-  const add = (input: HTMLInputElement): void => {
-    const path = input.value.trim();
-    input.value = '';
-    if (path === '') return;
-    setTyped([path, ...typed]);
-    onChoose({ ...choice, ticked: toggled(choice.ticked, path, true) });
-  };
   const addOnEnter = (event: KeyboardEvent): void => {
     if (event.key !== 'Enter') return;
     event.preventDefault();
-    add(event.currentTarget as HTMLInputElement);
+    const path = choice.typing?.trim();
+    if (!path) return;
+    setTyped([path, ...typed]);
+    onChoose({ ...choice, ticked: tickedPaths(choice), typing: '' });
   };
   return (
     <div class="field-picker stack">
@@ -70,7 +66,8 @@ export function FieldPicker({ place, codec, choice, onChoose }: PickerProps): VN
         aria-label="Another path"
         placeholder={`Another path, such as user.phone or ${choice.list === 'hide' ? '**.password' : 'users.*.name'}`}
         onKeyDown={addOnEnter}
-        onBlur={(event) => add(event.currentTarget)}
+        value={choice.typing ?? ''}
+        onInput={(event) => onChoose({ ...choice, typing: event.currentTarget.value })}
       />
     </div>
   );
@@ -84,11 +81,13 @@ interface RowProps extends Pick<PickerProps, 'choice' | 'onChoose'> {
 function FieldRow({ path, mayHash, choice, onChoose }: RowProps): VNode {
   const { list, ticked, hashed } = choice;
   const isKeeping = list === 'keep';
-  const isCovered = ticked.some((outer) => isInside(path, outer) || (!isKeeping && isFoundBy(path, outer)));
+  const isCovered =
+    path === choice.typing?.trim() ||
+    tickedPaths(choice).some((outer) => isInside(path, outer) || (!isKeeping && isFoundBy(path, outer)));
   const isHashed = hashed.includes(path);
   const isTicked = ticked.includes(path) || (isKeeping && isHashed);
   const set = (tick: boolean, hash: boolean): void =>
-    onChoose({ list, ticked: toggled(ticked, path, tick), hashed: toggled(hashed, path, hash) });
+    onChoose({ ...choice, ticked: toggled(ticked, path, tick), hashed: toggled(hashed, path, hash) });
   return (
     <li>
       <label class="mono grow">

@@ -5,7 +5,9 @@ import { Fold } from './controls.js';
 
 export function CopyButton({ text, label = 'Copy' }: { text: string; label?: string }): VNode {
   const [outcome, setOutcome] = useState<string>();
-  const copy = (): void => {
+  const copy = ({ currentTarget: button }: { currentTarget: HTMLButtonElement }): void => {
+    // The label returns when the user presses another button, which would miss the click if it moved then.
+    button.style.minWidth = `${button.getBoundingClientRect().width}px`;
     // Browsers give no `navigator.clipboard` to a page that comes over plain HTTP from another machine.
     const write = (event: ClipboardEvent): void => {
       event.clipboardData?.setData('text/plain', text);

@@ -129,7 +129,8 @@ function Facts({ record, place }: { record: SearchRecord; place: TopicLocation }
   const { partition, offset, payload_bytes: size, payload_json: json, payload_base64: stored, cut } = record;
   const { may_export: mayExport, kafka, grants } = useSession().me.info;
   const [asksWhy, setAsksWhy] = useState(false);
-  const mayHaveViews = place.kind === 'broker' && place.name === kafka?.stream;
+  // Only views can answer, and so not about the filtered group whose page this may be.
+  const mayHaveViews = place.kind === 'broker' && place.name === kafka?.stream && currentAddress().screen !== 'group';
   const mayAskWhy = mayHaveViews && (grants?.permissions.some((one) => one.startsWith('filter:read:')) ?? true);
   const id = record.schema_id ?? record.schema_guid;
   const own = searchHref(place, { record: recordText(record) });

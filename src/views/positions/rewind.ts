@@ -12,6 +12,7 @@ import type { StoredView } from '../../server/catalog/views/view.js';
 import { WALL_CLOCK } from '../../core/clock.js';
 import { Refusal, refuse } from '../../core/error-codes.js';
 import { tableFormOf } from '../../core/options/filter-options.js';
+import type { Remedy } from '../../core/remedy.js';
 import { listedPartitions } from '../../api/partition-list.js';
 import type { WarningCode } from '../../api/warning-codes.js';
 import { haveSameFilter } from '../../api/view-undo.js';
@@ -29,7 +30,7 @@ export interface Rewinding extends Sources {
   readonly history: readonly HistoryEntry[];
   readonly request: RewindRequest;
   readonly author: string | undefined;
-  readonly warn: (reason: WarningCode, hint: string) => void;
+  readonly warn: (reason: WarningCode, hint: string, remedy?: Remedy) => void;
   readonly log: (fields: object) => void;
 }
 
@@ -40,6 +41,9 @@ export interface GroupPlan {
   readonly partitions: readonly PlannedRewind[];
   readonly commits: (number | null)[];
 }
+
+const STATUS: Remedy = { cli: '"winnow view show"', console: "the view's page" };
+const GO_LESS_FAR: Remedy = { cli: ' To go back less far, use --since.', console: '' };
 
 export async function rewindGroups(job: Rewinding): Promise<{ plans: GroupPlan[]; obstacles: string[] }> {
   const { admin, view, history, request, warn } = job;
@@ -121,7 +125,8 @@ async function planOf(job: Rewinding, group: string, ranges: readonly Range[]): 
     job.warn(
       'fell_to_zero',
       `The offset of ${group} fell to 0 in ${listedPartitions(fallen)}, so it gets all matches there. If you restore ` +
-        'it as "winnow view show" advises, rewind it again afterwards.',
+        `it as ${STATUS.cli} advises, rewind it again afterwards.`,
+      STATUS,
     );
   return {
     group,
@@ -183,9 +188,13 @@ function warnOf({ history, request: { to_change, dry_run }, warn }: Rewinding, p
       `The offsets of ${group} at change ${to_change} are unknown, so it goes back to the last known ones, or to the log start.`,
     );
   const unsure = where(({ lacksStart }) => lacksStart);
-  const advice = dry_run ? ' To go back less far, use --since.' : '';
+  const advice = dry_run ? GO_LESS_FAR : undefined;
   if (unsure)
-    warn('start_unknown', `The group ${group} had no commit in ${unsure}, so it gets all matches there.${advice}`);
+    warn(
+      'start_unknown',
+      `The group ${group} had no commit in ${unsure}, so it gets all matches there.${advice?.cli ?? ''}`,
+      advice,
+    );
   const unplaced = where(({ before }) => before === undefined);
   if (unplaced)
     warn('no_commit', `The group ${group} has no offset in ${unplaced}, so auto.offset.reset decides there.`);

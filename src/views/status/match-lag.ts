@@ -45,6 +45,8 @@ const UNSETTLED: LagProblem = {
   detail: "The search for the first waiting match hasn't ended. If that lasts, raise kafka.match_lag_rate.",
 };
 
+const DELETED: LagProblem = { code: 'not_found', detail: 'A deleted view has no filter.' };
+
 export interface MatchLagOptions extends Pick<WalkDeps, 'open' | 'clock' | 'gaps'> {
   readonly catalog: Pick<Catalog, 'policy' | 'progress'>;
   readonly bytesPerSecond: number;
@@ -168,6 +170,7 @@ export class MatchLag {
     group: string,
     unread: readonly Range[],
   ): Pick<ViewReader, 'match_lag' | 'match_lag_problem'> {
+    if (view.state === 'deleted') return { match_lag_problem: DELETED };
     const detail = this.whyOff(view);
     if (detail !== undefined) return { match_lag_problem: { code: 'unsupported', detail } };
     const match_lag = this.lastOf(view, group, unread);

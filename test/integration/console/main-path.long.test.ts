@@ -2,6 +2,7 @@
 import kafkajs from 'kafkajs';
 import type { Locator } from 'playwright-core';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
+import { cel } from '../../../src/client/client.js';
 import { MockRegistry } from '../../support/mock-registry.js';
 import { releaseTest } from '../../support/release-test.js';
 import { Scene } from '../proxy/scene.js';
@@ -20,7 +21,10 @@ const registry = new MockRegistry();
 let scene: Scene;
 beforeAll(async () => {
   scene = await Scene.start({});
-  await scene.listen({ WINNOW_SCHEMAS_REGISTRY_URL: (await registry.start()).url });
+  await scene.listen({
+    WINNOW_SCHEMAS_REGISTRY_URL: (await registry.start()).url,
+    WINNOW_KAFKA_DRIFT_INTERVAL: '200ms',
+  });
 }, TIMEOUT_MS);
 afterAll(async () => {
   await scene.closeConsumers();
@@ -124,6 +128,56 @@ it('leads from a search to a view, and gets its consumer exactly the matches', {
   }
   await page.getByText('The view is deleted').waitFor();
 });
+
+it(
+  'dates a rename after a skipped record, and still names the missed offsets after its repair',
+  { timeout: TIMEOUT_MS },
+  async () => {
+    const topic = await scene.topic();
+    const write = (values: string[]): Promise<unknown> =>
+      scene.official.produce({ topic: topic.name, partition: 0, records: values.map((value) => ({ value })) });
+    const sales = (from: number, to: number, name: string): string[] =>
+      Array.from({ length: to - from }, (_, at) =>
+        JSON.stringify({ id: from + at, total: 5, [name]: REGIONS[at % 4] }),
+      );
+    await write(sales(0, 94, 'region'));
+    const EU = cel`region == "eu"`;
+    const [view, group] = [await scene.view(topic, EU), await scene.group(topic, 'audit', EU)];
+    await write(['{"region":"eu"']);
+    scene.open('java', topic, { group });
+    scene.open('java', view, { group: 'sales' });
+
+    const page = await tabs.open(
+      `${scene.httpAddress}/console/#/group?stream=kafka&topic=${topic.name}&group=${group}`,
+    );
+    const [dialog, stuck] = [page.getByRole('dialog'), page.getByRole('region', { name: 'Stuck at offset 94' })];
+    const button = (name: string, within: Locator = page.getByRole('main')): Locator =>
+      within.getByRole('button', { name, exact: true });
+    await button('Copy link', stuck).waitFor();
+    expect(await button('Who got it, and why?').count()).toBe(0);
+    await page.goto(`${scene.httpAddress}/console/#/view?name=${view.name}`);
+    await button('Who got it, and why?', stuck).waitFor();
+    expect(await stuck.innerText()).not.toMatch(/winnow |--/);
+    await button('Skip', stuck).click();
+    await button('Skip', dialog).click();
+    await stuck.waitFor({ state: 'detached' });
+    await scene.winnow.view(view.name).change(cel`region == "eu" && total > 0`);
+
+    await write([...sales(95, 123, 'region'), ...sales(123, 163, 'area')]);
+    await page
+      .getByRole('region', { name: 'Schema drift' })
+      .getByText('began near offset 123 of partition 0')
+      .waitFor();
+    await button('Use the suggested filter').click();
+    await dialog.getByRole('heading', { name: '10 records would come' }).waitFor();
+    await button('Change the filter', dialog).click();
+    const past = page.getByRole('region', { name: 'Past drift' });
+    await past.getByText(/missed at offsets 12[1-3] to 162 of partition 0/).waitFor();
+    await button('Rewind', past).waitFor();
+    await shoot(page, 'path-past-drift');
+    await scene.closeConsumers();
+  },
+);
 
 releaseTest('calls the figures unavailable while the broker is down', { timeout: TIMEOUT_MS }, async () => {
   const topic = await scene.topic();

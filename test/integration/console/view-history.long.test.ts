@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { cel } from '../../../src/client/client.js';
 import { connectInsert, connectKey } from '../../support/connect-records.js';
 import { LogBroker } from '../../support/kafka/log-broker.js';
-import { expectAccessible, expectBrief, expectSoon, expectTidy, retype, Stage } from './stage.js';
+import { expectAccessible, expectBrief, expectSoon, expectTidy, retype, shoot, Stage } from './stage.js';
 
 let broker: LogBroker;
 beforeAll(async () => void (broker = await LogBroker.start(1)));
@@ -81,6 +81,7 @@ it('undoes a filter and a byte rate, and then rewinds the groups to get what the
   await page.getByRole('listitem', { name: 'Change 3' }).waitFor();
   await page.getByRole('listitem', { name: 'Change 2' }).getByRole('button', { name: 'Rewind' }).click();
   await dialog.getByText(/audit would get .*1 missed/).waitFor();
+  expect(await dialog.innerText()).not.toMatch(/winnow |--/);
   await dialog.getByRole('button', { name: 'Rewind' }).click();
   await dialog.getByText('audit has gone back.').waitFor();
   expect(broker.offsets.get('audit')).toEqual([0]);
@@ -112,6 +113,32 @@ it('shows a hidden field again only after the user has agreed', async () => {
   await undoButton(dialog).click();
   await dialog.waitFor({ state: 'detached' });
   expect((await view.status()).revision!.beside).not.toHaveProperty('hide');
+});
+
+it('blames no setting for the unknown lag of a deleted view', async () => {
+  const view = stage.winnow.view('gone');
+  await view.create('orders', cel`total > 50`);
+  broker.commits.set('late', 'gone');
+  broker.offsets.set('late', [1]);
+  await view.delete();
+  const lag = (await stage.open('view', { name: 'gone' })).getByRole('group', { name: 'Highest lag' });
+  await expectSoon(() => lag.innerText()).toMatch(/at most 1.*A deleted view has no filter\.$/s);
+});
+
+it('makes a view at the first click, and hides the path that is still in "Another path"', async () => {
+  const page = await stage.open('search', { broker: 'kafka', stream: 'kafka', topic: 'orders', q: 'total > 50' });
+  await page.getByRole('button', { name: 'Make a view' }).click();
+  const dialog = page.getByRole('dialog');
+  await dialog.getByLabel('Name', { exact: true }).fill('typed');
+  await dialog.getByLabel('Hide fields').check();
+  await dialog.getByLabel('Hide the ticked fields').check();
+  await dialog.getByLabel('Another path').fill('**.total');
+  await dialog.locator('.before-after').waitFor();
+  expect(await dialog.getByLabel('Hide total').isChecked()).toBe(true);
+  await shoot(page, 'another-path');
+  await dialog.getByRole('button', { name: 'Make the view' }).click();
+  await dialog.getByRole('heading', { name: 'The view typed is ready' }).waitFor();
+  expect((await stage.winnow.view('typed').status()).revision!.beside).toMatchObject({ hide: ['**.total'] });
 });
 
 it('marks a table in the list, and tells only the notes that a change brings', async () => {

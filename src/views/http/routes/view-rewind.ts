@@ -36,10 +36,13 @@ export const REWIND_ROUTE = route({
       ],
       warnings: [
         warning('not_undone', 'The view runs the filter of change 1. If it is wrong, undo it before consumers start.'),
-        warning(
-          'start_unknown',
-          'The group billing had no commit in partitions 0, 1, 2, so it gets all matches there. To go back less far, use --since.',
-        ),
+        {
+          ...warning(
+            'start_unknown',
+            'The group billing had no commit in partitions 0, 1, 2, so it gets all matches there. To go back less far, use --since.',
+          ),
+          remedy: { cli: ' To go back less far, use --since.', console: '' },
+        },
       ],
       obstacles: [],
     },
@@ -70,7 +73,7 @@ async function rewindView(call: RouteCall, request: wire.RewindRequest): Promise
     history: await call.catalog().history.of(view),
     request,
     author: call.trace.caller?.name,
-    warn: (reason, hint) => void warnings.push(warning(reason, hint)),
+    warn: (reason, hint, remedy) => void warnings.push({ ...warning(reason, hint), ...(remedy && { remedy }) }),
     log: (fields) => call.log.info({ ...authorFields(call), stream, view: name, ...fields }, 'group rewound'),
   };
   const { plans, obstacles } = await rewindGroups(job);
