@@ -152,7 +152,7 @@ export interface SchemaOptions {
   readonly hasIdKinds?: boolean;
   /** True if the registry is AWS Glue's. */
   readonly isGlue?: boolean;
-  /** Identifies the registry in the keys of caches and columns. */
+  /** Identifies the registry in the keys of caches. */
   readonly origin: string;
 }
 

@@ -7,7 +7,7 @@
  * - Only files with the names that we give are ever deleted.
  * - After the start, the main thread never blocks on the disk, and a fault of the disk only costs blocks.
  */
-import { chmodSync, lstatSync, mkdirSync, readdirSync, unlinkSync } from 'node:fs';
+import { chmodSync, lstatSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { mkdir, rename, unlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { BlockName } from '../../engine/scan/columns/exchange.js';
@@ -62,7 +62,7 @@ export class FolderBlocks implements BlockStore {
       if (name === undefined || stats?.isFile() !== true) continue;
       const origin = isUnfinished ? undefined : (origins.get(name.segmentKey) ?? readBlockFile(folder, name)?.origin);
       if (origin === undefined) {
-        unlinkSync(join(folder, fileName));
+        rmSync(join(folder, fileName), { force: true });
       } else {
         origins.set(name.segmentKey, origin);
         found.push({ ...name, origin, space: onDisk(stats.size), writtenAtMs: stats.mtimeMs });

@@ -52,6 +52,8 @@ export class ColumnStage {
   /** Set it to mimic a file system whose change times can't be trusted. */
   fileVersion: string | undefined;
   private wanted: BlockTask[] = [];
+  /** For each worker, the registry's answers that its tasks carry. */
+  private readonly answers: SchemaAnswers['answers'][number][][] = [];
   private readonly registry: StageSchemas['registry'];
   private readonly plain: SliceRunner;
   private readonly oracle: SliceRunner;
@@ -100,6 +102,11 @@ export class ColumnStage {
     }
   }
 
+  /** Asks the registry again for all schemas, as the main thread does after its cache has evicted them. */
+  fetchAgain(): void {
+    for (const answer of this.answers.flat()) Object.assign(answer, { schema: this.registry!(answer.name) });
+  }
+
   forget(): void {
     this.blocks.clear();
     this.wanted = [];
@@ -120,6 +127,7 @@ export class ColumnStage {
     const { schemaCache } = runner.compiler;
     const [run, build] = [runner.run.bind(runner), runner.build.bind(runner)];
     const answers: SchemaAnswers['answers'][number][] = [];
+    this.answers.push(answers);
     const told = <Reply>(task: () => Reply): Reply => {
       schemaCache.learn({ answers, isFlooded: false });
       const reply = task();

@@ -19,7 +19,7 @@ import { compileProgram, type InspectableProgram } from '../../filter/compiled/p
 import { FAULTED } from '../../filter/compiled/record.js';
 import { unpackedSoFar } from '../../segment/compressed-payload.js';
 import { type Block, CODE_BROKEN_HEADERS, CODE_NOT_KEPT, startsOf } from './block.js';
-import { unpackIntegers } from './packed-integers.js';
+import { type SchemaHashes, unpackValidCodes } from './column-schemas.js';
 import type { ColumnPlan, ConditionTree } from './plan.js';
 import { RankedRows } from './ranked-rows.js';
 import { CachedValueWalker } from './value-bytes.js';
@@ -65,17 +65,23 @@ export function compileConditions<Schema extends FamilySchema>(
   );
 }
 
-/** Returns the candidates, or undefined if the block lacks a column. `program` is from `compileConditions`. */
+/**
+ * Returns the candidates, or undefined if a column is missing or was built with other schemas. `program` is from
+ * `compileConditions`.
+ */
 export function prune(
   block: Block,
   plan: ColumnPlan,
   program: InspectableProgram,
+  hashes: SchemaHashes,
   clock: Clock,
 ): Candidates | undefined {
   const kept = plan.columns.map(({ name }) => block.columns.find((column) => column.name === name));
   if (!kept.every((column) => column !== undefined)) return undefined;
-  const columns = kept.map(({ codes, values, valueLengths }) => ({
-    codes: unpackIntegers(codes),
+  const codes = kept.map((column) => unpackValidCodes(column, hashes));
+  if (codes.includes(undefined)) return undefined;
+  const columns = kept.map(({ values, valueLengths }, at) => ({
+    codes: codes[at]!,
     // V8 has optimized the filter engine for `Uint8Array`, and `values` may be a `Buffer`.
     values: new Uint8Array(values.buffer, values.byteOffset, values.length),
     starts: startsOf(valueLengths),

@@ -8,12 +8,13 @@
  * Invariant: the rows are the span's first records, in order, with none left out. A block ends early at damage or at a
  * limit, and says nothing about what follows.
  */
+import type { IdKind, SchemaName } from '../../codec/schema-source.js';
 import { BLOCK_ROWS_MAX } from './limits.js';
 import { decodeMsgpack, encodeMsgpack } from '../../../api/msgpack.js';
 import { isWellFormed, type PackedIntegers, unpackIntegers } from './packed-integers.js';
 
 /** Part of every cache key. Increase it when this format changes, or when a reader or codec decodes differently. */
-export const BLOCK_FORMAT = 3;
+export const BLOCK_FORMAT = 4;
 
 /** The dictionary code for a record whose header block is malformed. */
 export const CODE_BROKEN_HEADERS = 0;
@@ -23,6 +24,13 @@ export const CODE_BROKEN_HEADERS = 0;
  */
 export const CODE_NOT_KEPT = 1;
 
+/** A schema that records named, with the hash of its content when the column was built. */
+export interface ColumnSchema {
+  readonly name: SchemaName;
+  readonly kind?: IdKind;
+  readonly hash: string;
+}
+
 export interface Column {
   readonly name: string;
   /** One for each row. */
@@ -30,6 +38,10 @@ export interface Column {
   /** The dictionary: the value of each code (`value-bytes.ts`), back to back. The two codes above have no bytes. */
   readonly values: Uint8Array;
   readonly valueLengths: PackedIntegers;
+  /** The schemas that decoded the values. A value is valid only while its schema has the same content. */
+  readonly schemas: readonly ColumnSchema[];
+  /** For each row: its index in `schemas` plus one, or 0 if no schema was looked up for it. */
+  readonly schemaCodes: PackedIntegers;
 }
 
 export interface Block {
@@ -73,7 +85,10 @@ function hasWholeParts({ offsetSteps, positionSteps, frameLengths, columns }: Bl
   return (
     has(frameLengths, rows) &&
     [offsetSteps, positionSteps].every((steps) => has(steps, Math.max(0, rows - 1))) &&
-    columns.every(({ codes, valueLengths }) => has(codes, rows) && isWellFormed(valueLengths, rows + 2))
+    columns.every(
+      ({ codes, schemaCodes, valueLengths }) =>
+        has(codes, rows) && has(schemaCodes, rows) && isWellFormed(valueLengths, rows + 2),
+    )
   );
 }
 

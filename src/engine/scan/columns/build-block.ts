@@ -44,8 +44,8 @@ export function buildBlock(
   openCursor(cursor, { ...scan.spec, segments }, segment, source, opened, leadIn, 0, isCommitted);
 
   // The cursor has no prefilter now, so every record has its bytes and is validated, whatever the filters ask for.
-  const program = scan.columns.recording();
-  const recorder = new BlockRecorder(plan, program.places);
+  const recording = scan.columns.recording();
+  const recorder = new BlockRecorder(plan, recording);
   const made = (): MadeBlock => columns.finish(keyed, index, recorder);
   const endsAtMs = clock.nowMs() + BLOCK_WORK_MS_MAX;
   const { frame } = cursor;
@@ -55,12 +55,12 @@ export function buildBlock(
     const status = cursor.next();
     // A scan that jumped to the end of these rows would not see that their last batch is damaged.
     if (status === CURSOR_DAMAGED && cursor.unpacks && mark.ordinal > 0)
-      return { made: columns.finish(keyed, index, new BlockRecorder(plan, program.places)) };
+      return { made: columns.finish(keyed, index, new BlockRecorder(plan, recording)) };
     if (status !== CURSOR_FRAME && status !== CURSOR_SKIPPED) break;
     // Scans report the bytes of a torn write, so the block ends there: a scan must not skip them.
     isRecording &&= cursor.skippedBytes === 0;
     if (isRecording && status === CURSOR_FRAME && Math.floor(cursor.framePosition / columns.spanBytes) === index) {
-      program.begin(
+      recording.program.begin(
         cursor.bytes,
         frame.payloadStart,
         frame.payloadEnd,

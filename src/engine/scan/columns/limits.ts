@@ -13,6 +13,9 @@ export const BLOCK_FRAME_BYTES_MAX = 64 * MIB;
 /** The most columns in one block; the oldest are evicted. With full dictionaries, a block has about 12 MiB. */
 export const BLOCK_COLUMNS_MAX = 32;
 
+/** The most schemas whose records have values in one column. A scan compares each one's hash when it enters a block. */
+export const COLUMN_SCHEMAS_MAX = 255;
+
 /** The time for building a block, or for testing its values. Only hostile input needs it all. */
 export const BLOCK_WORK_MS_MAX = 250;
 
@@ -50,7 +53,8 @@ export const CANDIDATES_READ_BYTES_MAX = 256 * KIB;
  */
 export const PREFILTERED_OPEN_SHARE_MAX = 0.1;
 
-/** A worker's cache of filter results per block, which the scan's next page needs again, and its bytes per record. */
+/** A worker's cache of filter results per block, which a scan's next page needs, and its bytes per record and schema. */
 export const PRUNED_BLOCKS_MAX = 1024;
 export const PRUNED_BYTES_MAX = 16 * MIB;
 export const PRUNED_ROW_BYTES = 22;
+export const PRUNED_HASH_BYTES = 150;

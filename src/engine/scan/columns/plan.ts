@@ -3,7 +3,8 @@
  * filter as a tree of conditions on columns.
  *
  * A column's name is a hash of everything that its values depend on, and nothing else. So `mode == "safe"` and
- * `mode != "idle"` share a column, but filters with different size limits, schemas or registries don't.
+ * `mode != "idle"` share a column, but filters with different size limits or schemas don't. The registry's schemas that
+ * only records name aren't known here, so the column itself lists them (`column-schemas.ts`).
  */
 import { BLOCK_COLUMNS_MAX, UNRANKED_CONDITIONS_MAX } from './limits.js';
 import { NO_REGISTRY, type SchemaOptions } from '../../codec/schema-source.js';
@@ -60,7 +61,7 @@ export interface ColumnPlan {
   readonly trees: readonly ConditionTree[];
 }
 
-/** Identifies where a scan finds its schemas. A registry's schema for an id never changes, so it needs no hash. */
+/** Identifies where a scan finds its schemas. */
 export interface SchemaSources {
   readonly options: SchemaOptions;
   /** Identifies the schemas of the request and the folder, also across restarts. */
@@ -74,7 +75,7 @@ export interface SchemaSources {
 export function planColumns(
   filters: readonly LoweredFilter[],
   limits: EvaluationLimits,
-  schemaHash: (id: number) => string,
+  schemaHash: (id: number) => string | undefined,
   { options, localKey }: SchemaSources = { options: NO_REGISTRY, localKey: '' },
 ): ColumnPlan | null {
   // A column holds a payload's text, and that only after decompression.
@@ -85,7 +86,7 @@ export function planColumns(
   function schemasOf(filter: LoweredFilter): unknown {
     const listed = [filter.schemaRefs, schemaIdsOf(filter).map((id) => schemaHash(id))];
     if (filter.findsSchemas !== true || !takesSchemas(filter.codec)) return listed;
-    return [listed, options.hasRegistry, options.origin, options.idBytes, followsSchemas(filter) && localKey];
+    return [listed, options.hasRegistry, options.isGlue, options.idBytes, followsSchemas(filter) && localKey];
   }
 
   function columnOf(filter: LoweredFilter, source: ReadSource, detail: Detail): number {

@@ -5,10 +5,11 @@ import { MATCH } from '../../../core/record/truth.js';
 import { NO_REASON } from '../../../core/record/verdict.js';
 import type { FamilySchema, ProgramDeps } from '../../filter/compiled/deps.js';
 import { compileProgram, type InspectableProgram } from '../../filter/compiled/program.js';
-import { BROKEN_HEADERS, type ProgramValueSources, ValueReader } from '../../filter/compiled/value-reader.js';
+import { BROKEN_HEADERS, ValueReader } from '../../filter/compiled/value-reader.js';
 import type { Leaf } from '../../filter/ir.js';
 import type { Frame } from '../../segment/frame.js';
 import { type Block, CODE_BROKEN_HEADERS, CODE_NOT_KEPT, encodeBlock } from './block.js';
+import { RowSchemas, type SchemaHashes, SchemaLookup } from './column-schemas.js';
 import { Dictionary } from './dictionary.js';
 import { IntegerList } from './packed-integers.js';
 import type { ColumnPlan, PlannedColumn } from './plan.js';
@@ -20,6 +21,15 @@ interface RecordedColumn {
   readonly reader: ValueReader;
   readonly dictionary: Dictionary;
   readonly codes: IntegerList;
+  /** Shared by the columns that read the payload in the same way, because only the first of them parses it. */
+  readonly lookup: SchemaLookup;
+  readonly schemas: RowSchemas;
+}
+
+export interface Recording extends SchemaHashes {
+  readonly program: InspectableProgram;
+  /** Makes the program note its schema lookups in `lookup` from now on. */
+  noteLookupsIn(lookup: SchemaLookup): void;
 }
 
 /** The largest step between offsets that can be packed. */
@@ -32,10 +42,19 @@ const OFFSET_STEP_MAX = 2 ** 31 - 1;
 export function compileRecording<Schema extends FamilySchema>(
   { columns }: ColumnPlan,
   deps: ProgramDeps<Schema>,
-  finder: SchemaFinder<Schema>,
-): InspectableProgram {
+  finder: SchemaFinder<Schema> & SchemaHashes,
+): Recording {
   const filters = columns.map((column) => ({ ...column.filter, root: leafThatReads(column) }));
-  return compileProgram(filters, deps, { finder, isIndexed: false });
+  let lookup: SchemaLookup | undefined;
+  const named: typeof finder.named = (name, kind) => {
+    lookup?.note(name, kind);
+    return finder.named(name, kind);
+  };
+  return {
+    program: compileProgram(filters, deps, { finder: { ...finder, named }, isIndexed: false }),
+    noteLookupsIn: (next) => void (lookup = next),
+    hashOf: finder.hashOf,
+  };
 }
 
 /** Returns a dummy leaf that makes the program extract the column's value. The leaf is never evaluated. */
@@ -56,12 +75,17 @@ export class BlockRecorder {
   private readonly frameLengths = new IntegerList();
   private readonly columns: readonly RecordedColumn[];
   private readonly writer = new ValueWriter();
+  private readonly recording: Recording;
 
-  /** `programLayout` describes the program from `compileRecording`. */
-  constructor(plan: ColumnPlan, programLayout: ProgramValueSources) {
+  constructor(plan: ColumnPlan, recording: Recording) {
+    const { places } = recording.program;
+    const lookups = new Map<object | null, SchemaLookup>();
+    this.recording = recording;
     this.columns = plan.columns.map(({ name, detail, filter, source }) => {
-      const reader = new ValueReader(programLayout, filter, source);
-      return { name, detail, reader, dictionary: new Dictionary(), codes: new IntegerList() };
+      const reader = new ValueReader(places, filter, source);
+      const lookup = lookups.getOrInsert(reader.isHeader ? null : places.payloadOf(filter), new SchemaLookup());
+      const schemas = new RowSchemas(recording);
+      return { name, detail, reader, dictionary: new Dictionary(), codes: new IntegerList(), lookup, schemas };
     });
   }
 
@@ -92,10 +116,11 @@ export class BlockRecorder {
 
   /** Encodes the block. It takes over the other columns of the `earlier` one, if that has the same rows. */
   finish(earlier: Block | undefined): Uint8Array {
-    const made = this.columns.map(({ name, codes, dictionary }) => ({
+    const made = this.columns.map(({ name, codes, dictionary, schemas }) => ({
       name,
       codes: codes.pack(),
       ...dictionary.pack(),
+      ...schemas.pack(),
     }));
     const others = earlier?.frameLengths.count === this.count ? earlier.columns : [];
     const kept = others.filter(({ name }) => made.every((column) => column.name !== name));
@@ -111,10 +136,14 @@ export class BlockRecorder {
 
   private addCodes(): void {
     const { columns, writer } = this;
+    for (let at = 0; at < columns.length; at++) columns[at]!.lookup.clear();
     for (let at = 0; at < columns.length; at++) {
-      const { reader, detail, dictionary, codes } = columns[at]!;
+      const { reader, detail, dictionary, codes, lookup, schemas } = columns[at]!;
+      this.recording.noteLookupsIn(lookup);
       const result = reader.read();
-      if (result === NO_REASON) {
+      const schemaCode = result === NO_REASON ? schemas.codeOf(lookup) : undefined;
+      schemas.codes.push(schemaCode ?? 0);
+      if (schemaCode !== undefined) {
         writer.write(reader, detail);
         codes.push(dictionary.codeOf(writer.bytes, writer.length));
       } else {

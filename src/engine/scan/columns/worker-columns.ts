@@ -6,12 +6,20 @@
  * A changed file has a new key, so its old blocks are never looked up again.
  */
 import { type Block, BLOCK_FORMAT, type BlockRows, decodeBlock, unpackRows } from './block.js';
+import type { IdKind, SchemaName } from '../../codec/schema-source.js';
 import type { BlockName, BlockReader, MadeBlock } from './exchange.js';
 import type { FilterColumns } from './filter-columns.js';
 import type { BlockRecorder } from './recorder.js';
 import { type Candidates, prune } from './block-pruner.js';
 import type { Clock, WallClock } from '../../../core/clock.js';
-import { BLOCK_SPAN_BYTES, FILE_SETTLED_MS, PRUNED_BLOCKS_MAX, PRUNED_BYTES_MAX, PRUNED_ROW_BYTES } from './limits.js';
+import {
+  BLOCK_SPAN_BYTES,
+  FILE_SETTLED_MS,
+  PRUNED_BLOCKS_MAX,
+  PRUNED_BYTES_MAX,
+  PRUNED_HASH_BYTES,
+  PRUNED_ROW_BYTES,
+} from './limits.js';
 import { domainDigest } from '../../../core/digest.js';
 import { RecentlyUsed } from '../../../core/recently-used.js';
 import { VERSION } from '../../../core/version.js';
@@ -35,6 +43,8 @@ export type KeyedSegment = Pick<MadeBlock, 'segment' | 'segmentKey' | 'fileVersi
 
 export interface PrunedBlock extends Candidates {
   readonly rows: BlockRows;
+  /** The worker's schema hashes when it pruned the block. The candidates are valid only while these are the same. */
+  readonly hashes: readonly (readonly [SchemaName, IdKind | undefined, string | undefined])[];
 }
 
 export class WorkerColumns {
@@ -90,17 +100,23 @@ export class WorkerColumns {
     return this.distrusted.get(segmentKey) ? undefined : { segment, segmentKey, fileVersion: file.version };
   }
 
-  /** Returns the block with its candidates, or undefined if it or one of its columns doesn't exist. */
+  /** Returns the block with its candidates, or undefined if it or one of its columns is missing or out of date. */
   prune(name: BlockName, filters: FilterColumns): PrunedBlock | undefined {
     const key = `${name.segmentKey} ${name.index} ${filters.key} ${this.deps.blocks.epoch}`;
     const known = this.pruned.get(key);
-    if (known !== undefined) return known;
+    if (known?.hashes.every(([schema, kind, hash]) => filters.hashOf(schema, kind) === hash)) return known;
+    const hashes: PrunedBlock['hashes'][number][] = [];
+    const hashOf: FilterColumns['hashOf'] = (schema, kind) => {
+      const hash = filters.hashOf(schema, kind);
+      hashes.push([schema, kind, hash]);
+      return hash;
+    };
     const block = this.stored(name);
-    const found = block && prune(block, filters.plan()!, filters.conditions(), this.clock);
+    const found = block && prune(block, filters.plan()!, filters.conditions(), { hashOf }, this.clock);
     if (block === undefined || found === undefined) return undefined;
     const rows = unpackRows(block);
-    const pruned = { ...found, rows };
-    this.pruned.set(key, pruned, PRUNED_ROW_BYTES * rows.count);
+    const pruned = { ...found, rows, hashes };
+    this.pruned.set(key, pruned, PRUNED_ROW_BYTES * rows.count + PRUNED_HASH_BYTES * hashes.length);
     return pruned;
   }
 

@@ -441,8 +441,6 @@ export class ScanCompiler {
       filters: lowered,
       deps: inputs,
       finder: schemas,
-      schemaHash: (id) =>
-        `${schemas.find(id)?.hash ?? ''}${schemas.find(id)?.isEncrypted === true ? ' encrypted' : ''}`,
     });
     this.sweep();
     const rowSlots = countBy && { spec: countBy, program: program.places, reader, jsonReader, kernel };

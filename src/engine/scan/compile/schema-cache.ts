@@ -37,6 +37,7 @@ import { finishSteps, type Steps } from '../../../core/steps.js';
 import type { PathShape } from '../../codec/schema-shape.js';
 import type { KnownSchema } from '../../filter/dialect/known-schemas.js';
 import { RecentlyUsed } from '../../../core/recently-used.js';
+import type { SchemaHashes } from '../columns/column-schemas.js';
 import type { SchemaSpec } from '../plan/spec.js';
 
 /** A compiled schema. Filters are checked against it, and programs decode with it. */
@@ -67,7 +68,7 @@ class CachedSchema implements KnownSchema {
 }
 
 /** The schemas that one request sees: its own, the folder's and the registry's. */
-export interface SeenSchemas extends SchemaFinder<WriterSchema> {
+export interface SeenSchemas extends SchemaFinder<WriterSchema>, SchemaHashes {
   /** The Avro or Protobuf schema of the request or the folder that has an id, or undefined. */
   find(id: number): CachedSchema | undefined;
   /** The ids of the request whose schemas come from a schema registry. */
@@ -96,7 +97,7 @@ interface Registered extends IdentifiedSchema {
 
 /** An answer of the registry. `found` compiles it when a record first needs it. */
 interface Learned {
-  readonly id: number | undefined;
+  /** From `hashContent`. */
   readonly hash: string;
   readonly found: () => Found;
 }
@@ -113,7 +114,7 @@ export class SchemaCache {
   private readonly learned: RecentlyUsed<Learned>;
   private readonly fromFolder = new Map<number, Found>();
   /** Registry answers that the current task has received or used. Null: the registry has no such schema. */
-  private readonly pinned = new Map<SchemaName, Pick<Learned, 'found'> | null>();
+  private readonly pinned = new Map<SchemaName, Learned | null>();
   private readonly wanted = new Set<SchemaName>();
   private readonly namesWithKind = {
     globalId: new Map<SchemaName, string>(),
@@ -154,7 +155,7 @@ export class SchemaCache {
       const unusable =
         problem === undefined
           ? null
-          : { found: once(() => ({ id: undefined, schema: null, mistake: problem, cause })) };
+          : { hash: 'unusable', found: once(() => ({ id: undefined, schema: null, mistake: problem, cause })) };
       this.pinned.set(
         typeof name === 'string' ? interned(name) : name,
         schema === null ? unusable : this.remember(name, schema),
@@ -193,7 +194,7 @@ export class SchemaCache {
   *seenInSteps(listed: readonly BroughtSchema[], isSparse = false): Steps<SeenSchemas> {
     const unusable = new Map<number, Problem>();
     const own = new Map<number, CachedSchema>();
-    const byName = new Map<SchemaName, Found>();
+    const byName = new Map<SchemaName, { readonly found: Found; readonly hash: () => string }>();
     for (const [index, { source, guid, ...spec }] of listed.entries()) {
       if (index > 0) yield;
       let compiled: CachedSchema | null;
@@ -206,7 +207,8 @@ export class SchemaCache {
       }
       const found = withRules(compiled ? { id: spec.id, schema: compiled.schema } : ofJson(spec), spec.encryption);
       if (compiled !== null) own.set(spec.id, compiled);
-      for (const name of guid === undefined ? [spec.id] : [spec.id, guid]) byName.set(name, found);
+      const hash = once(() => hashContent(compiled?.hash, spec));
+      for (const name of guid === undefined ? [spec.id] : [spec.id, guid]) byName.set(name, { found, hash });
     }
     const specs = listed.filter(({ id }) => !unusable.has(id));
     const fetched = new Set(specs.filter(({ isFetched }) => isFetched).map(({ id }) => id));
@@ -236,7 +238,11 @@ export class SchemaCache {
       find: (id) => own.get(id) ?? this.find(id),
       named(name, kind) {
         const asked = askedAs(name, kind);
-        return byName.get(asked) ?? named(asked);
+        return byName.get(asked)?.found ?? named(asked);
+      },
+      hashOf: (name, kind) => {
+        const asked = askedAs(name, kind);
+        return byName.get(asked)?.hash() ?? this.hashOf(asked);
       },
       isUnasked: (name, kind) => this.isUnasked(askedAs(name, kind)),
       localIds: () => [...local, ...this.registered.keys()],
@@ -269,12 +275,12 @@ export class SchemaCache {
   }
 
   private remember(name: SchemaName, schema: RegistrySchema): Learned {
-    const { id, source, encryption, jsonSchema, jsonReferences } = schema;
-    const hash = JSON.stringify([source && schemaHash(source), encryption, jsonSchema, jsonReferences]);
+    const { id, source, encryption } = schema;
+    const hash = hashContent(source === null ? undefined : schemaHash(source), schema);
     const known = this.learned.get(this.keyOf(name));
     const find = (): Found =>
       withRules(source === null ? ofJson(schema) : tryToCompile(name, id, () => compileSchema(source)), encryption);
-    const learned = known?.hash === hash && known.id === id ? known : { id, hash, found: once(find) };
+    const learned = known?.hash === hash ? known : { hash, found: once(find) };
     this.learned.set(this.keyOf(name), learned, schema.bytes);
     return learned;
   }
@@ -286,15 +292,27 @@ export class SchemaCache {
 
   private named(name: SchemaName): Found | Reason {
     if (typeof name === 'number' && this.registered.has(name)) return this.fromFolder.get(name) ?? this.takeUp(name);
-    let learned = this.pinned.get(name);
-    if (learned === undefined) {
-      if (!hasRegistryFor(name, this.options)) return UNKNOWN_SCHEMA;
-      // A caller with limited access to schemas must not use those that this worker has cached for other callers.
-      learned = this.limit === undefined ? this.learned.get(this.keyOf(name)) : undefined;
-      if (learned === undefined) return this.want(name);
-      this.pinned.set(name, learned);
-    }
+    const learned = this.findAnswer(name);
+    if (learned === undefined) return this.want(name);
     return learned === null ? UNKNOWN_SCHEMA : learned.found();
+  }
+
+  private hashOf(name: SchemaName): string | undefined {
+    const inFolder = typeof name === 'number' ? this.registered.get(name) : undefined;
+    if (inFolder !== undefined) return hashContent(inFolder.hash, inFolder);
+    const learned = this.findAnswer(name);
+    return learned === null ? 'unknown' : learned?.hash;
+  }
+
+  /** Returns the registry's answer: null if it has no such schema, and undefined if it has to be asked. */
+  private findAnswer(name: SchemaName): Learned | null | undefined {
+    const pinned = this.pinned.get(name);
+    if (pinned !== undefined) return pinned;
+    if (!hasRegistryFor(name, this.options)) return null;
+    // A caller with limited access to schemas must not use those that this worker has cached for other callers.
+    const learned = this.limit === undefined ? this.learned.get(this.keyOf(name)) : undefined;
+    if (learned !== undefined) this.pinned.set(name, learned);
+    return learned;
   }
 
   /** Returns a name such as `globalId:7`. The strings are cached, to avoid an allocation for each record. */
@@ -369,6 +387,17 @@ export class SchemaCache {
   }
 }
 
+/** Hashes all that decides how a schema reads records. `sourceHash` covers an Avro or Protobuf schema's references. */
+function hashContent(
+  sourceHash: string | undefined,
+  { id, encryption, jsonSchema, jsonReferences }: Omit<RegistrySchema, 'source' | 'bytes'>,
+): string {
+  return domainDigest(
+    'winnow.schema-content',
+    JSON.stringify([id, sourceHash, encryption, jsonSchema, jsonReferences]),
+  );
+}
+
 function ofJson(schema: Pick<RegistrySchema, 'id' | 'jsonSchema' | 'jsonReferences'>): Found {
   const { id, jsonSchema: text, jsonReferences: references } = schema;
   return { id, schema: null, ...(text !== undefined && { jsonSchema: { text, references } }) };
@@ -382,9 +411,9 @@ function withRules(found: Found, rules: EncryptionRules | undefined): Found {
   return { ...found, mistake, cause: 'encrypted' };
 }
 
-function once(find: () => Found): () => Found {
-  let found: Found | undefined;
-  return () => (found ??= find());
+function once<Value>(make: () => Value): () => Value {
+  let value: Value | undefined;
+  return () => (value ??= make());
 }
 
 /** For a schema that no filter lists. A compile error fails only the records that use it, not the request. */

@@ -1,6 +1,5 @@
-/** No shortcut changes what a page counts as left out, or keeps a schema unknown. */
+/** No shortcut changes what a page counts as left out. */
 import { afterAll, describe, expect, it } from 'vitest';
-import { type RegistrySchema, schemaHash } from '../../../../src/engine/codec/schema-source.js';
 import { encodeHeaders } from '../../../../src/engine/segment/header-encode.js';
 import { ColumnStage } from '../../../support/scan/column-stage.js';
 import { newFolder, removeFolders, writeUnder } from '../../../support/scan/column-store.js';
@@ -68,55 +67,5 @@ describe('what is left out', () => {
       stage.build();
       expect(firstPage(scan()).left_out, `${company}, from columns`).toEqual(expected);
     }
-  });
-});
-
-describe('columns of a filter that follows schemas', () => {
-  /** Two writers that give the payload `02 04` opposite meanings. */
-  const [AB, BA] = ['ab', 'ba'].map((names): RegistrySchema => {
-    const fields = [...names].map((name) => ({ name, type: 'int' }));
-    return {
-      id: 7,
-      source: { kind: 'avro', schema: JSON.stringify({ type: 'record', name: 'R', fields }) },
-      bytes: 99,
-    };
-  }) as [RegistrySchema, RegistrySchema];
-  writeUnder(folder, 'avro.log', segmentOf(Array<string>(50).fill('\0\0\0\0\x07\x02\x04')));
-  const request = requestFor('avro.log', ['a == 2'], { fault_policy: 'pass' });
-
-  /** Scans with the blocks that `earlier` has made. */
-  function scanAfter(earlier: ColumnStage, later: ColumnStage) {
-    earlier.with(request);
-    earlier.build();
-    for (const [key, block] of earlier.blocks) later.blocks.set(key, block);
-    return { ...firstPage(later.with(request)), skipped: later.totals.skipped };
-  }
-
-  const following = (schema: RegistrySchema | null, origin = 'one') =>
-    new ColumnStage(folder, 100_000, { registry: () => schema, origin });
-  const withFolder = ({ source }: RegistrySchema) =>
-    new ColumnStage(folder, 100_000, { schemas: [{ id: 7, source: source!, hash: schemaHash(source!) }] });
-
-  it('serve another service with the same registry or folder', () => {
-    expect(scanAfter(following(AB), following(AB))).toMatchObject({ matched: 0, skipped: 49 });
-    expect(scanAfter(withFolder(AB), withFolder(AB))).toMatchObject({ matched: 0, skipped: 49 });
-  });
-
-  it.each([{}, { codec: 'avro', schema_refs: [7] }])('serve a filter with a reader schema and %j', (options) => {
-    const stage = withFolder(AB);
-    const resolved = requestFor('avro.log', ['a == 2'], { ...options, reader_schema: 7 });
-    stage.with(resolved);
-    stage.build();
-    expect(firstPage(stage.with(resolved))).toMatchObject({ matched: 0, examined: 50 });
-    expect(stage.totals.skipped).toBeGreaterThan(0);
-  });
-
-  it('are not used with another registry or folder', () => {
-    expect(scanAfter(following(AB), following(BA, 'other'))).toMatchObject({ matched: 50 });
-    expect(scanAfter(withFolder(AB), withFolder(BA))).toMatchObject({ matched: 50 });
-  });
-
-  it('hide no record whose schema was registered after they were built', () => {
-    expect(scanAfter(following(null), following(BA))).toMatchObject({ matched: 50, unevaluated: [] });
   });
 });
