@@ -3,6 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 import { type RegistrySchema, schemaHash } from '../../../../src/engine/codec/schema-source.js';
+import { RowSchemas, SchemaLookup } from '../../../../src/engine/scan/columns/column-schemas.js';
 import { COLUMN_SCHEMAS_MAX } from '../../../../src/engine/scan/columns/limits.js';
 import { encodeHeaders } from '../../../../src/engine/segment/header-encode.js';
 import { ColumnStage, replyOf, type StageSchemas } from '../../../support/scan/column-stage.js';
@@ -18,7 +19,7 @@ const [AB, BA] = ['ab', 'ba'].map((names): RegistrySchema => {
   return { id: 7, source: { kind: 'avro', schema: JSON.stringify({ type: 'record', name: 'R', fields }) }, bytes: 99 };
 }) as [RegistrySchema, RegistrySchema];
 
-const withId = (id: number) => String.fromCharCode(0, 0, 0, id >> 7, id & 127, 2, 4);
+const withId = (id: number) => String.fromCharCode(0, 0, 0, 0, id, 2, 4);
 writeUnder(folder, 'one.log', segmentOf(Array<string>(50).fill(withId(7))));
 writeUnder(folder, 'two.log', segmentOf(Array.from({ length: 50 }, (_, at) => withId(at === 30 ? 8 : 7))));
 
@@ -44,7 +45,7 @@ function scanOn(stage: ColumnStage, request: object = requestFor('one.log')) {
   const result = stage.with(request);
   if ('problem' in result) throw new Error(result.problem.detail);
   expect(replyOf(result)).toEqual(replyOf(stage.without(request)));
-  return { matched: result.pages[0]!.matched, skipped: stage.totals.skipped - skippedBefore };
+  return { delivered: result.pages[0]!.offsets!.length, skipped: stage.totals.skipped - skippedBefore };
 }
 
 /** Returns `later` with the blocks that `earlier` has made, as after a restart. */
@@ -56,9 +57,9 @@ function restarted(earlier: ColumnStage, later: ColumnStage, request: object = r
 }
 
 it('uses columns with the same schemas, even from a registry at another URL', () => {
-  expect(scanOn(restarted(withRegistry(AB), withRegistry(AB)))).toEqual({ matched: 0, skipped: 49 });
-  expect(scanOn(restarted(withRegistry(AB), withRegistry(AB, 'other')))).toEqual({ matched: 0, skipped: 49 });
-  expect(scanOn(restarted(withFolder(AB), withFolder(AB)))).toEqual({ matched: 0, skipped: 49 });
+  expect(scanOn(restarted(withRegistry(AB), withRegistry(AB)))).toEqual({ delivered: 0, skipped: 49 });
+  expect(scanOn(restarted(withRegistry(AB), withRegistry(AB, 'other')))).toEqual({ delivered: 0, skipped: 49 });
+  expect(scanOn(restarted(withFolder(AB), withFolder(AB)))).toEqual({ delivered: 0, skipped: 49 });
 });
 
 it.each([{}, { schema_refs: [7] }, { reader_schema: 7 }, { codec: 'avro', schema_refs: [7], reader_schema: 7 }])(
@@ -66,33 +67,33 @@ it.each([{}, { schema_refs: [7] }, { reader_schema: 7 }, { codec: 'avro', schema
   (options) => {
     const request = requestFor('one.log', ['a == 2'], options);
     const earlier = withFolder(AB);
-    expect(scanOn(restarted(earlier, withFolder(BA), request), request)).toEqual({ matched: 50, skipped: 0 });
-    expect(scanOn(earlier, request)).toEqual({ matched: 0, skipped: 49 });
+    expect(scanOn(restarted(earlier, withFolder(BA), request), request)).toEqual({ delivered: 50, skipped: 0 });
+    expect(scanOn(earlier, request)).toEqual({ delivered: 0, skipped: 49 });
   },
 );
 
 it('builds columns again after the registry was replaced, and then uses them', () => {
   const request = requestFor('one.log', ['a == 1']);
   const stage = restarted(withRegistry(AB), withRegistry(BA), request);
-  expect(scanOn(stage)).toEqual({ matched: 50, skipped: 0 });
-  expect(scanOn(stage, request)).toEqual({ matched: 0, skipped: 0 });
+  expect(scanOn(stage)).toEqual({ delivered: 50, skipped: 0 });
+  expect(scanOn(stage, request)).toEqual({ delivered: 0, skipped: 0 });
   stage.build();
-  expect(scanOn(stage, request)).toEqual({ matched: 0, skipped: 49 });
+  expect(scanOn(stage, request)).toEqual({ delivered: 0, skipped: 49 });
 });
 
 it('forgets what a running worker has pruned with a schema that was replaced', () => {
   let schema = AB;
   const stage = stageWith({ registry: () => schema });
   restarted(stage, stage);
-  for (let scan = 0; scan < 2; scan++) expect(scanOn(stage)).toEqual({ matched: 0, skipped: 49 });
+  for (let scan = 0; scan < 2; scan++) expect(scanOn(stage)).toEqual({ delivered: 0, skipped: 49 });
   schema = BA;
   stage.fetchAgain();
-  expect(scanOn(stage)).toEqual({ matched: 50, skipped: 0 });
+  expect(scanOn(stage)).toEqual({ delivered: 50, skipped: 0 });
 });
 
 it('hides no record whose schema was registered or deleted after the build', () => {
-  expect(scanOn(restarted(withRegistry(null), withRegistry(BA)))).toMatchObject({ matched: 50 });
-  expect(scanOn(restarted(withRegistry(AB), withRegistry(null)))).toMatchObject({ skipped: 0 });
+  expect(scanOn(restarted(withRegistry(null), withRegistry(BA)))).toMatchObject({ delivered: 50 });
+  expect(scanOn(restarted(withRegistry(AB), withRegistry(null)))).toEqual({ delivered: 50, skipped: 0 });
 });
 
 it('hides no JSON record whose schema, with an encryption rule, was registered after the build', () => {
@@ -112,9 +113,9 @@ it('hides no JSON record whose schema, with an encryption rule, was registered a
     bytes: 99,
     encryption: { isWhole: false, tags: ['PII'], names: [], jsonSchema },
   };
-  expect(scanOn(restarted(withRegistry(null), withRegistry(null), request), request)).toMatchObject({ matched: 0 });
+  expect(scanOn(restarted(withRegistry(null), withRegistry(null), request), request)).toMatchObject({ delivered: 0 });
   expect(scanOn(restarted(withRegistry(null), withRegistry(encrypted), request), request)).toEqual({
-    matched: 50,
+    delivered: 50,
     skipped: 0,
   });
 });
@@ -124,7 +125,7 @@ it.each([[['a == 2']], [['a == 2', 'b == 1', 'a == 1']]])(
   (texts) => {
     const request = requestFor('two.log', texts);
     const later = stageWith({ registry: (name) => (name === 8 ? BA : AB) });
-    expect(scanOn(restarted(withRegistry(AB), later, request), request)).toMatchObject({ matched: 1 });
+    expect(scanOn(restarted(withRegistry(AB), later, request), request)).toMatchObject({ delivered: 1 });
   },
 );
 
@@ -137,12 +138,16 @@ it('asks the registry only for the schemas of the records that a scan reaches', 
   expect([...asked]).toEqual([7]);
 });
 
-it('reads the records of the schemas that a column has no room to list', () => {
-  const ids = Array.from({ length: COLUMN_SCHEMAS_MAX + 5 }, (_, at) => at + 1);
-  writeUnder(folder, 'many.log', segmentOf(ids.map(withId)));
-  const request = requestFor('many.log');
-  const later = stageWith({ registry: (name) => (Number(name) > 2 * 256 ? BA : AB) });
-  expect(scanOn(restarted(withRegistry(AB), later, request), request)).toMatchObject({ matched: 4 });
+it('keeps no value that it cannot tie to one listed schema', () => {
+  const schemas = new RowSchemas({ hashOf: (name) => (name === 0 ? undefined : `hash of ${name}`) });
+  const codeAfter = (...names: number[]) => {
+    const lookup = new SchemaLookup();
+    for (const name of names) lookup.note(name, undefined);
+    return schemas.codeOf(lookup);
+  };
+  expect([codeAfter(), codeAfter(1, 1), codeAfter(1, 2), codeAfter(0)]).toEqual([0, 1, undefined, undefined]);
+  for (let id = 1; id <= COLUMN_SCHEMAS_MAX; id++) expect(codeAfter(id)).toBe(id);
+  expect([codeAfter(COLUMN_SCHEMAS_MAX + 1), codeAfter(2)]).toEqual([undefined, 2]);
 });
 
 it('ignores a block of 0.9.0, which lists no schemas, even under the name of a current block', () => {
@@ -150,7 +155,7 @@ it('ignores a block of 0.9.0, which lists no schemas, even under the name of a c
   const file = readFileSync(join(blocks, readdirSync(blocks)[0]!));
   const stage = restarted(withRegistry(AB), withRegistry(AB));
   for (const key of stage.blocks.keys()) stage.blocks.set(key, file.subarray(16 + file.readUInt32LE(12)));
-  expect(scanOn(stage)).toEqual({ matched: 0, skipped: 0 });
+  expect(scanOn(stage)).toEqual({ delivered: 0, skipped: 0 });
   stage.build();
-  expect(scanOn(stage)).toEqual({ matched: 0, skipped: 49 });
+  expect(scanOn(stage)).toEqual({ delivered: 0, skipped: 49 });
 });
