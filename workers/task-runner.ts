@@ -27,7 +27,7 @@ import { trialSlice } from '../src/views/tasks/trial/trial.js';
 import { problemFrom, type SliceDeps, SliceRunner } from '../src/engine/scan/slice.js';
 import { TURNS_AWAITED, TURNS_URGENT, type WorkerReply, type WorkerTask } from '../src/engine/scan/task.js';
 import type { WorkerSetup } from '../src/engine/scan/worker-setup.js';
-import { runFetchTask, runViewTask } from '../src/views/tasks/fetch/fetch-turn.js';
+import { runFetchTask, runViewTask } from '../src/views/tasks/fetch/run-fetch-task.js';
 import { withTransferList } from '../src/views/tasks/fetch/reply-buffers.js';
 import { Stores } from '../src/engine/source/files/store.js';
 import { BODY_BYTES_PER_MS, runBodyTask } from '../src/engine/body/body.js';

@@ -65,7 +65,7 @@ export const LEAKS: Readonly<Record<string, readonly Mutant[]>> = {
     {
       rule: "a broker that doesn't tell the operations grants nothing",
       file: 'src/views/proxy/rights.ts',
-      from: "return 'untold';",
+      from: "return 'unreported';",
       to: "return 'granted';",
     },
   ],

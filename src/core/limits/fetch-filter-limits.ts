@@ -1,9 +1,4 @@
-/**
- * Limits on filtering fetched batches in the Kafka proxy, and on sharing that work between consumers.
- *
- * A *program* is a set of filters that are compiled together. A *pass* runs it once over fetched batches, and caches
- * the results for other consumers (*sharers*) that will fetch the same offsets. A *turn* is one task on a worker.
- */
+/** Limits on filtering fetched batches in the Kafka proxy, and on sharing that work between consumers. */
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
@@ -13,7 +8,7 @@ const MIB = 1024 * KIB;
  */
 export const FETCH_FILTER_MS_MAX = 2000;
 
-/** The most partitions and fetched bytes in one worker task. A turn rarely gets through more. */
+/** The most partitions and fetched bytes in one worker task. A task rarely gets through more. */
 export const FETCH_FILTER_JOBS_MAX = 64;
 export const FETCH_TASK_BYTES = 4 * MIB;
 
@@ -68,19 +63,19 @@ export const PROGRAM_COOLDOWN_FILTERS_MIN = 64;
 export const PROGRAM_COOLDOWN_MS_PER_FILTER = 1;
 
 /**
- * A new filter first runs in a trial program, in case it crashes the worker. In each period, this many new filters of a
- * topic get their own, and the rest share one. A failed program is split into this many, so three failures isolate one
- * filter among 4,096.
+ * A new filter first runs in a quarantine program, in case it crashes the worker. In each period, this many new filters
+ * of a topic get their own, and the rest share one. A failed program is split into this many, so three failures isolate
+ * one filter among 4,096.
  */
-export const TRIALS_MAX = 16;
-export const TRIALS_PERIOD_MS = 1000;
+export const QUARANTINES_MAX = 16;
+export const QUARANTINE_PERIOD_MS = 1000;
 
 /**
- * A pass has a fixed cost for each filter, however few records it reads. So a turn that fills the views' cached logs
- * gets one slice's limits (records, bytes, time) for every FILTERS_PER_SLICE filters, up to TURN_SLICES_MAX times.
+ * A pass has a fixed cost for each filter, however few records it reads. So a task that fills view logs gets one
+ * slice's limits (records, bytes, time) for every FILTERS_PER_SLICE filters, up to TASK_SLICES_MAX times.
  */
 export const FILTERS_PER_SLICE = 128;
-export const TURN_SLICES_MAX = 8;
+export const TASK_SLICES_MAX = 8;
 
 /** How many topics, partitions and readers of a partition are remembered. To forget one only costs some sharing. */
 export const SHARED_TOPICS_MAX = 1024;
@@ -101,7 +96,9 @@ export const RESULTS_STALLED_MS = 250;
 export const SHARED_PASS_BYTES_MAX = 8 * MIB;
 export const SHARED_PASS_SHARE = 1 / 8;
 
-/** The share of `kafka.cache_max` for results that wait for their readers. The rest is for the batches of fetch caches. */
+/**
+ * The share of `kafka.cache_max` for results that wait for their readers. The rest is for the batches of fetch caches.
+ */
 export const CACHE_RESULTS_SHARE = 1 / 2;
 
 /** The estimated memory overhead of one cached pass, and of each of its sharers. */
@@ -132,7 +129,7 @@ export const VERY_SLOW_PASS_MS = 250;
 export const SHARING_PAUSE_MS = 60_000;
 
 /** How many fetches may queue for a worker at once. The other half of ADMISSION_QUEUE_MAX is left to other tasks. */
-export const FETCH_FILTER_TURNS_MAX = 128;
+export const FETCH_FILTER_TASKS_MAX = 128;
 
 /**
  * Backoff for a filter that keeps crashing its worker on a partition. Clients retry for ever, so it would otherwise

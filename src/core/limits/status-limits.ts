@@ -62,7 +62,7 @@ export const MATCH_FETCHES_AT_ONCE = 4;
 /**
  * The filter jobs sent to a worker in one task. It gets through about as many small ones, and the rest is sent again.
  */
-export const MATCH_PASSES_PER_TURN = 64;
+export const MATCH_PASSES_PER_TASK = 64;
 
 /**
  * The search's unused byte and time budgets accumulate for this long, which is Prometheus's default scrape interval.

@@ -36,7 +36,7 @@ export class Arrivals {
   }
 
   /** Queues a socket. Calls `begin` when its handshake may start, or `onLeft` if the client sent data and then left. */
-  inTurn(socket: Socket, begin: () => void, onLeft: () => void): void {
+  enqueue(socket: Socket, begin: () => void, onLeft: () => void): void {
     let hello = Buffer.alloc(0);
     // Read while waiting, because a stream emits `end` only after all its data has been read.
     const onData = (chunk: Buffer): void => {

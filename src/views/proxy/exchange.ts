@@ -3,7 +3,7 @@ import type { BrokerAddress } from '../../config/broker-url.js';
 import type { ConnectionAudit } from './connection-audit.js';
 import type { FetchRequest, ReplyTopic } from './fetch-messages.js';
 import type { ConnectionLoad } from './load/connection-load.js';
-import type { NamedPartition } from './pace.js';
+import type { NamedPartition } from './rate-limiter.js';
 
 export type { BrokerAddress };
 
@@ -14,10 +14,10 @@ export interface Base {
 }
 
 /**
- * Whether a client may read a topic. `untold`: the broker doesn't report authorized operations in Metadata. `no topic`:
- * the topic doesn't exist.
+ * Whether a client may read a topic. `unreported`: the broker doesn't report authorized operations in Metadata. `no
+ * topic`: the topic doesn't exist.
  */
-export type ReadRight = 'granted' | 'denied' | 'untold' | 'no topic';
+export type ReadRight = 'granted' | 'denied' | 'unreported' | 'no topic';
 
 /** Keyed by topic name. */
 export type ReadRights = ReadonlyMap<string, ReadRight>;
@@ -89,7 +89,7 @@ export interface FetchCall {
   /** True if the connection's login has expired. The broker then closes it for any request but a new login. */
   hasLoginEnded(): boolean;
   /** Counts a first fetch or a seek in these partitions against the rate limit. Waits only if that is exceeded. */
-  paceSeeks(partitions: readonly NamedPartition[]): Promise<void>;
+  rateLimitSeeks(partitions: readonly NamedPartition[]): Promise<void>;
   /** The broker that this connection leads to. Undefined until the first request has been sent to a broker. */
   broker(): BrokerAddress | undefined;
   /**
@@ -108,12 +108,12 @@ export interface FetchCall {
    * returns the same one. While it is held, the reply to a `forward` can't wait for memory, so don't ask the broker for
    * more than the reserved bytes.
    */
-  room(bytes: number): Promise<number>;
+  reserveMemory(bytes: number): Promise<number>;
   /** True while a reply of the broker waits for `kafka.buffer_max`. */
   isWaitingForMemory(): boolean;
   /**
-   * Releases the reservation from `room` and the buffer of the broker's last reply. The next `forward` and `room` then
-   * wait for memory again, as the first calls did.
+   * Releases the reservation from `reserveMemory` and the buffer of the broker's last reply. The next `forward` and
+   * `reserveMemory` then wait for memory again, as the first calls did.
    */
   release(): void;
   /**
@@ -132,8 +132,8 @@ export interface FetchCall {
 
 /**
  * Serves one fetch, and returns the reply's body as a list of buffers. If it rejects, the connection is closed. If it
- * has called `room`, the buffers are freed once they are sent. The promise must not settle while a worker still reads
- * the broker's reply, even if the client has disconnected.
+ * has called `reserveMemory`, the buffers are freed once they are sent. The promise must not settle while a worker
+ * still reads the broker's reply, even if the client has disconnected.
  */
 export interface FetchHandler {
   (call: FetchCall): Promise<readonly Uint8Array[]>;

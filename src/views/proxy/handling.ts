@@ -11,8 +11,8 @@ import { setResetMarks } from './commits/reset-mark.js';
 import { noteAssignment } from './commits/split-join.js';
 import { ConnectionFault } from './connection-fault.js';
 import type { HandledCall } from './handled-call.js';
-import type { NamedPartition } from './pace.js';
-import type { Overlap } from './pipeline.js';
+import type { NamedPartition } from './rate-limiter.js';
+import type { PipelineKind } from './pipeline.js';
 import * as replies from './replies.js';
 import { coordinatedGroups, fetchedGroups, hasReply, memberGroup, type Request } from './request.js';
 import { isQuickLookup, offsetsAskedFor } from './views/offsets.js';
@@ -31,9 +31,9 @@ export interface Handling {
    * waits for all earlier replies, and no further request is read until it is answered. Offset commits are barriers, so
    * that queued commits can still be dropped if the client turns out to have disconnected.
    */
-  readonly overlap?: (request: Request) => Overlap | undefined;
-  /** Returns the partitions for which the request counts against the client's rate limit (`pace.ts`). */
-  readonly paced?: (request: Request) => readonly NamedPartition[];
+  readonly pipelineKind?: (request: Request) => PipelineKind | undefined;
+  /** Returns the partitions for which the request counts against the client's rate limit (`rate-limiter.ts`). */
+  readonly rateLimited?: (request: Request) => readonly NamedPartition[];
   /** Returns the consumer groups that the request names, and for which the client may therefore be consuming. */
   readonly groups?: (request: Request) => readonly string[];
   /** True if consumers send this request at startup, before their first Fetch. */
@@ -61,9 +61,9 @@ const STRING_LENGTH_MAX = 0x7fff;
 
 const PASS: Handling = {};
 const OWN_PATH: Handling = {};
-const READ_ONLY: Handling = { overlap: () => 'relayed' };
+const READ_ONLY: Handling = { pipelineKind: () => 'relayed' };
 
-const overlapOffsets: Handling['overlap'] = (request) => (isQuickLookup(request) ? 'lookup' : undefined);
+const offsetsPipelineKind: Handling['pipelineKind'] = (request) => (isQuickLookup(request) ? 'lookup' : undefined);
 
 function forViews(correct: typeof showBases): ReplyStep {
   return (call, reply) => call.views?.corrected(call, reply, correct);
@@ -105,16 +105,21 @@ export const HANDLING: Readonly<Record<ApiName, Handling>> = {
   DescribeTopicPartitions: { keepsBody: true, after: [forViews(showBases)] },
   DescribeConfigs: { keepsBody: true, after: [forViews(showSettings)] },
   ListOffsets: {
-    overlap: overlapOffsets,
-    paced: offsetsAskedFor,
+    pipelineKind: offsetsPipelineKind,
+    rateLimited: offsetsAskedFor,
     keepsBody: true,
     after: [askBases, lowerOffsets],
   },
-  OffsetForLeaderEpoch: { overlap: overlapOffsets, paced: offsetsAskedFor, keepsBody: true, after: [askBases] },
+  OffsetForLeaderEpoch: {
+    pipelineKind: offsetsPipelineKind,
+    rateLimited: offsetsAskedFor,
+    keepsBody: true,
+    after: [askBases],
+  },
 
   Produce: {
     pins: true,
-    overlap: (request) => (hasReply(request) ? 'relayed' : undefined),
+    pipelineKind: (request) => (hasReply(request) ? 'relayed' : undefined),
     refuse: (call) => call.views?.refusalOf(call, refuseProduce),
     rewrite: replies.rewriteProduce,
   },

@@ -23,8 +23,8 @@ import { type CostOf, RecentLoad } from './load/recent-load.js';
 import { Handover } from './handover.js';
 import { NO_SASL } from './logins/refuse-sasl.js';
 import { MessageMemory } from './message-memory.js';
-import { Openings } from './openings.js';
-import { Pace } from './pace.js';
+import { ConnectLimiter } from './connect-limiter.js';
+import { RateLimiter } from './rate-limiter.js';
 import { type FindRoute, Ports } from './ports.js';
 import { PortRefusal } from './port-refusal.js';
 import { Readers } from './readers.js';
@@ -116,9 +116,9 @@ export class KafkaProxy {
       guard: new RightsGuard(settings, clock, options.onFault),
       users: new UserConnections(settings, clock),
       load: new RecentLoad(clock, options.costOf),
-      openings: new Openings(),
+      connectLimiter: new ConnectLimiter(),
       audit: options.audit,
-      pace: new Pace(clock),
+      rateLimiter: new RateLimiter(clock),
       arrivals: new Arrivals(clock),
       dial: createConnector(settings),
       logins: () => this.logins,
@@ -245,7 +245,7 @@ export class KafkaProxy {
     };
     const greet = (): void => this.greet(socket, onGreeted);
     if (settings.tls === undefined) greet();
-    else arrivals.inTurn(socket, greet, () => this.warn(CLOSED, LEFT_WAITING, { address }));
+    else arrivals.enqueue(socket, greet, () => this.warn(CLOSED, LEFT_WAITING, { address }));
   }
 
   /** Applies a new `kafka.logins_file`. Connections still in their TLS handshake pick up the new table afterwards. */

@@ -13,13 +13,13 @@ export const SMALL_MESSAGE_BYTES = 32 * KIB;
  * every 5 ms, so with 40 partitions and a broker 30 ms away, 240 are in flight. Offset lookups get a lower limit,
  * because the lookups for private views share one broker connection.
  */
-export const OVERLAPPING_MAX = { relayed: 256, lookup: 32 } as const;
+export const PIPELINED_MAX = { relayed: 256, lookup: 32 } as const;
 
 /**
  * A pipelined request may hold its buffer for a long time behind a slow request. So it gets memory only within this
  * share of `kafka.buffer_max`, and the rest stays free for other connections.
  */
-export const OVERLAPPING_SHARE = 1 / 2;
+export const PIPELINED_SHARE = 1 / 2;
 
 /**
  * The largest offset lookup that is pipelined. Its reply is at most twice that. One partition takes about 100 bytes.
@@ -111,8 +111,8 @@ export const SILENT_RIGHTS_TRUSTED_MS = 10_000;
  * The memory reserved for one fetch's filtered batches. It is at most this share of `kafka.buffer_max`, so that every
  * worker can have a fetch to filter. It is at least Kafka's default maximum record size, so that few records exceed it.
  */
-export const ROOM_SHARE_MAX = 1 / 16;
-export const ROOM_BYTES_MIN = KIB * KIB;
+export const RESERVATION_SHARE_MAX = 1 / 16;
+export const RESERVATION_BYTES_MIN = KIB * KIB;
 
 /**
  * Fetches that ask the broker for more than their clients did may fill only SPARE_SHARE of `kafka.buffer_max`, so that
@@ -153,8 +153,11 @@ export const PRIVATE_BASE_LIMITS = {
   restMs: 1_000,
 } as const;
 
-/** The rate limit on seeks and offset lookups (`pace.ts`): token buckets per connection and partition. Times in ms. */
-export const PACE_LIMITS = {
+/**
+ * The rate limit on seeks and offset lookups (`rate-limiter.ts`): token buckets per connection and partition. Times in
+ * ms.
+ */
+export const RATE_LIMITS = {
   /**
    * A bucket gains one request in this time. For seeks, that is the clients' default wait for a Fetch. An offset lookup
    * costs a quarter of a seek, and `winnow grep --follow` sends one every 200 ms.
@@ -165,7 +168,7 @@ export const PACE_LIMITS = {
   /** Buckets per connection, 8 bytes each, shared by hash. So a lag exporter can look up 10,000 or so partitions. */
   slots: 1024,
   /** The delay that a request over the limit adds to the queue: about ten times its cost on the main thread. */
-  turnMs: { offsets: 5, seek: 20 },
+  delayMs: { offsets: 5, seek: 20 },
   partitionMs: 0.1,
   /** The longest wait in the queue. It is far below all clients' timeouts. */
   waitMsMax: 500,

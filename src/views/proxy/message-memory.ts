@@ -13,7 +13,13 @@
  * - Small messages never wait and don't count against the limit. A connection has at most two in this pool.
  */
 import type { PoolFigures } from '../../server/metrics/fetch-metrics.js';
-import { SMALL_MESSAGE_BYTES, SPARE_PART, SPARE_SHARE } from './limits.js';
+import {
+  RESERVATION_BYTES_MIN,
+  RESERVATION_SHARE_MAX,
+  SMALL_MESSAGE_BYTES,
+  SPARE_PART,
+  SPARE_SHARE,
+} from './limits.js';
 
 /** The memory of one message. */
 export interface PooledBuffer {
@@ -180,4 +186,13 @@ function pooledBufferOf(bytes: Buffer, giveBack: () => void): PooledBuffer {
     giveBack();
   };
   return { bytes, release };
+}
+
+/**
+ * Returns the bytes to reserve for the filtered batches of one reply. A ShareFetch gets all that it asks for, because
+ * an acquired record that doesn't fit would use up a delivery attempt.
+ */
+export function reservationSize(kind: 'Fetch' | 'ShareFetch', wanted: number, bufferMax: number): number {
+  const bytes = kind === 'Fetch' ? Math.min(wanted, bufferMax * RESERVATION_SHARE_MAX) : wanted;
+  return Math.max(Math.floor(bytes), RESERVATION_BYTES_MIN);
 }

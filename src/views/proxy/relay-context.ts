@@ -6,7 +6,7 @@ import type { GroupKeeper } from './commits/group-keeper.js';
 import type { FetchHandler } from './exchange.js';
 import type { RecentLoad } from './load/recent-load.js';
 import type { MessageMemory } from './message-memory.js';
-import type { Pace } from './pace.js';
+import type { RateLimiter } from './rate-limiter.js';
 import type { Readers } from './readers.js';
 import type { ClusterView } from './replies.js';
 import type { RightsGuard } from './rights-guard.js';
@@ -27,7 +27,7 @@ export interface RelayContext extends UpstreamContext {
   readonly users: UserConnections;
   readonly load: RecentLoad;
   readonly audit: Pick<Audit, 'note'> | undefined;
-  readonly pace: Pace;
+  readonly rateLimiter: RateLimiter;
   readonly arrivals: Arrivals;
   readonly cluster: ClusterView;
   readonly topicIds: TopicIds;

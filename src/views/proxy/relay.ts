@@ -14,11 +14,11 @@ import type { Socket } from 'node:net';
 import type { LoginTable } from '../../config/logins-file.js';
 import { clientAddress, isFromThisMachine } from '../../core/dual-stack.js';
 import { LOGIN_APIS } from '../../connectors/kafka/protocol/apis.js';
-import { KEEP_ALIVE_MS, OVERLAPPING_SHARE, ROOM_BYTES_MIN, ROOM_SHARE_MAX, SMALL_MESSAGE_BYTES } from './limits.js';
+import { KEEP_ALIVE_MS, PIPELINED_SHARE, SMALL_MESSAGE_BYTES } from './limits.js';
 import { failureOf } from './broker-failure.js';
 import { BrokerRequests } from './broker-requests.js';
 import type { BrokerSocket } from './broker-socket.js';
-import { BrokerTurn } from './broker-turn.js';
+import { BrokerLock } from './broker-lock.js';
 import { ClientIdentity } from './client-identity.js';
 import { FetchSide } from './commits/fetch-side.js';
 import { GroupSide, type SendAsClient } from './commits/group-side.js';
@@ -33,10 +33,10 @@ import type { ConnectionLoad } from './load/connection-load.js';
 import { ClientLogin, LoginRefusal } from './logins/client-login.js';
 import { refuseSasl } from './logins/refuse-sasl.js';
 import { relayAuthenticate } from './logins/relay-authenticate.js';
-import type { PooledBuffer } from './message-memory.js';
+import { type PooledBuffer, reservationSize } from './message-memory.js';
 import { MessageSocket } from './message-socket.js';
-import type { NamedPartition, PacedKind } from './pace.js';
-import { type Overlap, Pipeline } from './pipeline.js';
+import type { NamedPartition, RateLimitedKind } from './rate-limiter.js';
+import { type PipelineKind, Pipeline } from './pipeline.js';
 import type { PortRoute } from './ports.js';
 import { Link, type ClientProgram } from './readers.js';
 import type { RelayContext } from './relay-context.js';
@@ -67,7 +67,7 @@ export class Relay {
   private readonly watch: TransferWatch;
   private readonly pipeline = new Pipeline(this.endWithError.bind(this), this.endIfFinished.bind(this));
   private software: ClientProgram['software'];
-  private readonly turn = new BrokerTurn();
+  private readonly lock = new BrokerLock();
   private hasAskedVersions = false;
   /** Made at the first request after the login. */
   private link: Link | undefined;
@@ -80,7 +80,7 @@ export class Relay {
   private request: Request | undefined;
   /** The buffer of the broker reply that goes to the client next. */
   private reply: PooledBuffer | undefined;
-  private room: { readonly bytes: number; giveBack(): void } | undefined;
+  private reservation: { readonly bytes: number; giveBack(): void } | undefined;
   private spare = 0;
   private closing: Promise<void> | undefined;
   private isOnlyReplyLeft = false;
@@ -127,7 +127,7 @@ export class Relay {
       peer: 'client',
       memory: context.requests,
       open: () => socket,
-      holdBack: (bytes) => (context.requests.fitsWithin(OVERLAPPING_SHARE, bytes) ? undefined : this.pipeline.answered),
+      holdBack: (bytes) => (context.requests.fitsWithin(PIPELINED_SHARE, bytes) ? undefined : this.pipeline.answered),
     });
     socket.on('close', () => this.endIfAbandoned());
   }
@@ -141,7 +141,7 @@ export class Relay {
       while (!this.isClosing) {
         const message = await this.client.read();
         if (message === undefined) break;
-        await this.turn.take();
+        await this.lock.acquire();
         await this.serveRequest(message);
         if (this.isUncounted) this.countConnection();
       }
@@ -217,7 +217,7 @@ export class Relay {
   }
 
   private get isIdle(): boolean {
-    return this.request === undefined && this.pipeline.isEmpty && !this.turn.isLent;
+    return this.request === undefined && this.pipeline.isEmpty && !this.lock.isLent;
   }
 
   private endIfFinished(): void {
@@ -235,11 +235,11 @@ export class Relay {
     try {
       const request = readRequest(message.bytes);
       this.identifyClient(request);
-      const overlap = HANDLING[request.name].overlap?.(request);
-      if (!this.pipeline.isEmpty) await this.pipeline.roomFor(overlap);
+      const kind = HANDLING[request.name].pipelineKind?.(request);
+      if (!this.pipeline.isEmpty) await this.pipeline.waitForCapacity(kind);
       if (this.isClosing || (this.isReplyLost && hasReply(request))) return;
-      this.request = overlap === 'lookup' ? readRequest(Buffer.from(message.bytes)) : request;
-      const parts = await this.dispatch(this.request, message, overlap);
+      this.request = kind === 'lookup' ? readRequest(Buffer.from(message.bytes)) : request;
+      const parts = await this.handle(this.request, message, kind);
       if (parts !== undefined) await this.sendReply(request, parts);
     } finally {
       message.release();
@@ -247,20 +247,20 @@ export class Relay {
       this.releaseSpare();
       this.request = undefined;
       this.isOnlyReplyLeft = false;
-      this.turn.give();
+      this.lock.release();
     }
   }
 
   private async sendReply(request: Request, parts: ReplyParts): Promise<void> {
-    const isFiltered = this.room !== undefined;
+    const isFiltered = this.reservation !== undefined;
     await this.writeToClient([replyHeader(request), ...parts]);
     if (isFiltered) parts.forEach(discard);
     this.isReplyLost = !this.client.socket.writable;
     this.hasFetched ||= request.name === 'Fetch';
   }
 
-  private sendInOrder(request: Request, overlap: Overlap, reply: () => Promise<ReplyParts>): undefined {
-    this.pipeline.add(overlap, async () => {
+  private sendInOrder(request: Request, kind: PipelineKind, reply: () => Promise<ReplyParts>): undefined {
+    this.pipeline.add(kind, async () => {
       try {
         this.disconnected.signal.throwIfAborted();
         await this.sendReply(request, await reply());
@@ -298,7 +298,7 @@ export class Relay {
   }
 
   /** Returns undefined if the request has no reply, or has gone into the pipeline. */
-  private async dispatch(request: Request, message: PooledBuffer, overlap?: Overlap): Promise<ReplyParts | undefined> {
+  private async handle(request: Request, message: PooledBuffer, kind?: PipelineKind): Promise<ReplyParts | undefined> {
     const { name } = request;
     if (request.isTooNew) return askOlderVersion();
     const saslRefusal = this.upstream.login && refuseSasl(request);
@@ -327,7 +327,7 @@ export class Relay {
     if (name === 'Fetch' || name === 'ShareFetch') return this.fetch(name, request);
     if (name === 'ApiVersions' && this.upstream.broker === undefined && this.route.addresses.length > 1)
       return rewriteReply(request, await this.sendToAnyBroker(request, body), this.context.cluster);
-    return this.runHandlingSteps(request, body, message, overlap);
+    return this.runHandlingSteps(request, body, message, kind);
   }
 
   private async admit({ clientId }: Request): Promise<void> {
@@ -342,25 +342,25 @@ export class Relay {
     request: Request,
     body: Uint8Array,
     message: PooledBuffer,
-    overlap?: Overlap,
+    kind?: PipelineKind,
   ): Promise<ReplyParts | undefined> {
-    const { paced, refuse, before, keepsBody } = HANDLING[request.name];
-    if (paced !== undefined) {
-      await this.rateLimit('offsets', paced(request));
+    const { rateLimited, refuse, before, keepsBody } = HANDLING[request.name];
+    if (rateLimited !== undefined) {
+      await this.rateLimit('offsets', rateLimited(request));
       this.disconnected.signal.throwIfAborted();
     }
     const [groups, isAnswered] = [groupsNamed(request), hasReply(request)];
     // The reply to a JoinGroup can take minutes, and the client's other connections may be fetching.
     if (this.link?.isAccepted) this.noteReaderRequest(request, groups);
-    const call = this.createCall(request, overlap);
-    if (overlap === 'lookup') {
+    const call = this.createCall(request, kind);
+    if (kind === 'lookup') {
       const reply = this.brokerRequests.send(request).then((answer) => {
         this.noteReaderRequest(request, groups);
         return this.adaptReply(call, answer);
       });
       // Avoids an unhandled rejection. The pipeline reports the failure when this reply is next.
       reply.catch(() => {});
-      return this.sendInOrder(request, overlap, () => reply);
+      return this.sendInOrder(request, kind, () => reply);
     }
     const refused = await refuse?.(call);
     // A refusal holds a copy of the request, so it isn't pipelined: earlier requests are answered first.
@@ -369,8 +369,8 @@ export class Relay {
     const broker = await this.sendToBroker(request, refused?.rest ?? (await before?.(call)) ?? body, isAnswered);
     if (!keepsBody) message.release();
     if (!isAnswered) return undefined;
-    if (overlap === 'relayed' && refused === undefined)
-      return this.sendInOrder(request, overlap, async () =>
+    if (kind === 'relayed' && refused === undefined)
+      return this.sendInOrder(request, kind, async () =>
         this.adaptReply(call, await this.readBody(broker, request, groups)),
       );
     const reply = await this.readBody(broker, request, groups);
@@ -385,7 +385,7 @@ export class Relay {
     return rewriteReply(call.request, reply, this.context.cluster);
   }
 
-  private createCall(request: Request, overlap?: Overlap): HandledCall {
+  private createCall(request: Request, kind?: PipelineKind): HandledCall {
     const { views, lostViews, privateBases, topicIds, onViewTrouble } = this.context;
     return {
       request,
@@ -396,7 +396,7 @@ export class Relay {
       audit: this.audit,
       broker: () => this.upstream.address!,
       ask: (...asked) =>
-        overlap === 'lookup'
+        kind === 'lookup'
           ? this.brokerRequests.jointTopics(topicsRequest(request, ...asked))
           : this.requestTopics(request, ...asked),
       topicNamed: (id) => topicIds.nameOf(id),
@@ -410,7 +410,7 @@ export class Relay {
   }
 
   private createSides(): Relay['sides'] {
-    const [{ keeper, clock }, { link, turn, identity }] = [this.context, this];
+    const [{ keeper, clock }, { link, lock, identity }] = [this.context, this];
     if (keeper === undefined) return undefined;
     const client = { clientId: link!.clientId, software: this.software?.name, principal: identity.principal };
     const ask: SendAsClient = (...asked) => this.brokerRequests.send(requestAfter(this.lastRequest!, ...asked));
@@ -422,8 +422,8 @@ export class Relay {
     const onEnd = (fault?: unknown): void => (fault === undefined ? this.endIfFinished() : this.end(fault));
     const confirmLogin = async (): Promise<unknown> => link!.isAccepted || this.requestTopics(this.request!, [], 4);
     const common = { keeper, clock, client, confirmLogin };
-    const groups = new GroupSide({ ...common, ask, whenIdle: (work) => turn.lend(work, isUsable, onEnd) });
-    return { groups, fetches: new FetchSide({ ...common, lendDuring: (waited) => turn.giveDuring(waited) }) };
+    const groups = new GroupSide({ ...common, ask, whenIdle: (work) => lock.lend(work, isUsable, onEnd) });
+    return { groups, fetches: new FetchSide({ ...common, lendDuring: (waited) => lock.releaseDuring(waited) }) };
   }
 
   private fetch(kind: 'Fetch' | 'ShareFetch', { version, body }: Request): Promise<ReplyParts> {
@@ -455,13 +455,11 @@ export class Relay {
       mayRead: (names, trustedMs) => this.rights.toRead(names, ask, trustedMs),
       knownRight: (name, trustedMs) => this.rights.known(name, trustedMs),
       hasLoginEnded: () => this.rights.hasLoginEnded,
-      paceSeeks: (partitions) => this.rateLimit('seek', partitions),
+      rateLimitSeeks: (partitions) => this.rateLimit('seek', partitions),
       broker: () => this.upstream.address,
       isBaseReplaced: (view) => topicIds.isReplaced(view, ask),
       lostViews: (names) => lostViews.withheld(names, clientId),
-      // A ShareFetch gets all it asks for: an acquired record that doesn't fit would use up a delivery attempt.
-      room: (bytes) =>
-        this.reserveMemory(kind === 'Fetch' ? Math.min(bytes, settings.buffer_max * ROOM_SHARE_MAX) : bytes),
+      reserveMemory: (bytes) => this.reserveMemory(reservationSize(kind, bytes, settings.buffer_max)),
       isWaitingForMemory: () => this.upstream.broker?.isWaitingForMemory === true,
       release: () => this.releaseReply(),
       spare: (bytes) => (this.spare = replies.expect(bytes)),
@@ -470,8 +468,8 @@ export class Relay {
     };
   }
 
-  private rateLimit(kind: PacedKind, partitions: readonly NamedPartition[]): Promise<void> {
-    return this.context.pace.wait(
+  private rateLimit(kind: RateLimitedKind, partitions: readonly NamedPartition[]): Promise<void> {
+    return this.context.rateLimiter.wait(
       this.disconnected.signal,
       `${this.address} ${this.lastRequest?.clientId}`,
       kind,
@@ -534,7 +532,7 @@ export class Relay {
 
   private async readReply(broker: BrokerSocket, { name }: Request): Promise<PooledBuffer> {
     // Wait for memory only while holding none. Otherwise all connections could deadlock.
-    const reply = await broker.read(this.reply === undefined && this.room === undefined);
+    const reply = await broker.read(this.reply === undefined && this.reservation === undefined);
     if (reply !== undefined) {
       if (!LOGIN_APIS.has(name) && this.identity.confirmToken()) this.isUncounted = true;
       return reply;
@@ -550,10 +548,9 @@ export class Relay {
     this.context.readers.note(this.link!, groups, HANDLING[name].isStart === true);
   }
 
-  private async reserveMemory(wanted: number): Promise<number> {
-    const bytes = Math.max(Math.floor(wanted), ROOM_BYTES_MIN);
-    this.room ??= { bytes, giveBack: await this.context.filtered.reserve(bytes, this.disconnected.signal) };
-    return this.room.bytes;
+  private async reserveMemory(bytes: number): Promise<number> {
+    this.reservation ??= { bytes, giveBack: await this.context.filtered.reserve(bytes, this.disconnected.signal) };
+    return this.reservation.bytes;
   }
 
   private releaseBrokerReply(): void {
@@ -563,8 +560,8 @@ export class Relay {
 
   private releaseReply(): void {
     this.releaseBrokerReply();
-    this.room?.giveBack();
-    this.room = undefined;
+    this.reservation?.giveBack();
+    this.reservation = undefined;
   }
 
   private releaseSpare(): void {
@@ -573,7 +570,7 @@ export class Relay {
   }
 
   private writeToClient(parts: readonly Uint8Array[]): Promise<void> {
-    const { reply, room } = this;
+    const { reply, reservation } = this;
     const length = parts.reduce((sum, part) => sum + part.length, 0);
     const newBytes = parts.reduce((sum, part) => sum + (part.buffer === reply?.bytes.buffer ? 0 : part.length), 0);
     // Copy a small reply, so that it doesn't hold a large buffer while the client is slow to read.
@@ -581,8 +578,9 @@ export class Relay {
     const sent = isCopied ? this.client.writeCopy(parts) : this.client.write(parts);
     // Replace the reservation with the reply's actual size.
     const bytes = newBytes > SMALL_MESSAGE_BYTES ? newBytes : 0;
-    this.room = { bytes, giveBack: (room === undefined ? this.context.replies : this.context.filtered).count(bytes) };
-    room?.giveBack();
+    const pool = reservation === undefined ? this.context.replies : this.context.filtered;
+    this.reservation = { bytes, giveBack: pool.count(bytes) };
+    reservation?.giveBack();
     if (isCopied || newBytes === length) reply?.release();
     return sent;
   }

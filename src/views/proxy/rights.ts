@@ -65,6 +65,6 @@ export class Rights {
 function rightOn(topic: TopicMetadata | undefined): ReadRight {
   if (topic?.error !== KAFKA_ERRORS.none) return topic?.error === KAFKA_ERRORS.unknownTopic ? 'no topic' : 'denied';
   const mayRead = isAuthorized(topic.operations, 'Read');
-  if (mayRead === undefined) return 'untold';
+  if (mayRead === undefined) return 'unreported';
   return mayRead ? 'granted' : 'denied';
 }

@@ -10,7 +10,7 @@ import { ConnectionFault } from './connection-fault.js';
 import { GREETING_MS_MAX } from './limits.js';
 import type { ClientLogin } from './logins/client-login.js';
 import type { MessageMemory, PooledBuffer } from './message-memory.js';
-import type { Attempt, Openings } from './openings.js';
+import type { Attempt, ConnectLimiter } from './connect-limiter.js';
 import type { Request } from './request.js';
 import type { Rights } from './rights.js';
 import type { Dial } from './transport.js';
@@ -21,7 +21,7 @@ export interface UpstreamContext {
   readonly clock: Clock;
   readonly replies: MessageMemory;
   readonly dial: Dial;
-  readonly openings: Openings;
+  readonly connectLimiter: ConnectLimiter;
   readonly users: Pick<UserConnections, 'refusals'>;
 }
 
@@ -92,7 +92,7 @@ export class Upstream {
     const { refusals } = this.context.users;
     const faults = new Set<string>();
     for (const [at, address] of addresses.entries()) {
-      const broker = await this.dialInTurn(address, request);
+      const broker = await this.dialLimited(address, request);
       if (broker === undefined) {
         faults.add(`the broker at ${addressText(address)} can't be reached (ETIMEDOUT)`);
         continue;
@@ -126,8 +126,8 @@ export class Upstream {
   /**
    * Queues for a connection attempt, and connects. Returns undefined if another attempt finds the broker unresponsive.
    */
-  private async dialInTurn(address: BrokerAddress, { name }: Request): Promise<BrokerSocket | undefined> {
-    const hasDialled = await this.context.openings.inTurn(addressText(address), (hasWaited) => {
+  private async dialLimited(address: BrokerAddress, { name }: Request): Promise<BrokerSocket | undefined> {
+    const hasDialled = await this.context.connectLimiter.enqueue(addressText(address), (hasWaited) => {
       // Give up only for a login or a Fetch. Any other request may be, or precede, a Produce with acks=0, which must be
       // delivered even if its client has disconnected.
       if (hasWaited && (LOGIN_APIS.has(name) || name === 'Fetch') && this.options.hasClientLeft())

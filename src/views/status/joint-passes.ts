@@ -1,11 +1,11 @@
 /**
- * Batches small filter jobs (*passes*) into one worker task (a *turn*). Fifty views of 96 partitions have 4,800 passes
- * in one measurement of the match lag, and a round trip to a worker costs more than each of them.
+ * Batches small passes into one worker task. Fifty views of 96 partitions have 4,800 passes in one measurement of the
+ * match lag, and a round trip to a worker costs more than each of them.
  *
  * Invariant: one pass can't make another fail. If a shared task loses its worker, each of its passes is retried alone.
  */
 import { Refusal } from '../../core/error-codes.js';
-import { MATCH_PASSES_PER_TURN } from '../../core/limits/status-limits.js';
+import { MATCH_PASSES_PER_TASK } from '../../core/limits/status-limits.js';
 import type { FetchJob, FetchPassReply, FetchTaskReply } from '../tasks/fetch/fetch-task.js';
 
 type RunPasses = (jobs: readonly FetchJob[], signal: AbortSignal) => Promise<FetchTaskReply>;
@@ -31,7 +31,7 @@ export class JointPasses {
       setImmediate(() => {
         const asked = this.#asked.get(signal)!;
         this.#asked.delete(signal);
-        void this.#runAll(asked, MATCH_PASSES_PER_TURN, signal);
+        void this.#runAll(asked, MATCH_PASSES_PER_TASK, signal);
       });
     }
     return new Promise((resolve, reject) => this.#asked.get(signal)!.push({ job, resolve, reject }));

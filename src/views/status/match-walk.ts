@@ -9,7 +9,7 @@
 import type { Clock } from '../../core/clock.js';
 import { Refusal } from '../../core/error-codes.js';
 import { BROKER_CHUNK_GROWTH, VIEW_FETCH_BYTES } from '../../core/limits/broker-limits.js';
-import { MATCH_FIRST_FETCH_BYTES, MATCH_PASSES_PER_TURN } from '../../core/limits/status-limits.js';
+import { MATCH_FIRST_FETCH_BYTES, MATCH_PASSES_PER_TASK } from '../../core/limits/status-limits.js';
 import type { LogChunk } from '../../engine/source/log-chunk.js';
 import type { RemotePartition } from '../../connectors/remote/remote-log.js';
 import { reuseReplyMemory } from '../../connectors/remote/reply-memory.js';
@@ -108,7 +108,7 @@ export class MatchWalk {
       );
     };
     // Thousands of cursors can take longer than the measurement has. Those that are left go first in the next one.
-    do await Promise.all(served.splice(0, MATCH_PASSES_PER_TURN).map(judge));
+    do await Promise.all(served.splice(0, MATCH_PASSES_PER_TASK).map(judge));
     while (served.length > 0 && clock.nowMs() < endsAtMs);
     reuseReplyMemory(chunk.bytes);
     if (due.wantsMore) this.#bytesMax = Math.min(this.#bytesMax * BROKER_CHUNK_GROWTH, VIEW_FETCH_BYTES);

@@ -12,7 +12,7 @@ import { runScan } from '../../../src/server/run/scan-run.js';
 import { inSharedMemory } from '../../../src/server/run/slice-driver.js';
 import { sharedCopyOf } from '../../../src/core/copy-bytes.js';
 import type { FetchJob } from '../../../src/views/tasks/fetch/fetch-task.js';
-import { runFetchTask } from '../../../src/views/tasks/fetch/fetch-turn.js';
+import { runFetchTask } from '../../../src/views/tasks/fetch/run-fetch-task.js';
 import { kafkaBatch } from '../../support/kafka/kafka-writer.js';
 import { newRunner, planOf, SteppingClock } from '../../support/scan/scan-harness.js';
 import { Receiver } from '../../support/scan/scan-stage.js';
@@ -168,7 +168,7 @@ describe('a long list of filters', () => {
       scanKey: 'fetch',
       spec: sharedCopyOf(packedForThread({ filters, schemas: [] })),
       filters: [0],
-      sharersBytesMax: Infinity,
+      cachedBytesMax: Infinity,
       topic: 't',
       partition: 0,
       records: kafkaBatch({ baseOffset: 0, records: [{ value: '{"n":0}' }] }),

@@ -21,7 +21,7 @@ import { type DefineRequest, planDefine } from '../../../src/engine/scan/plan/pl
 import type { ResolvedEntry } from '../../../src/engine/scan/plan/plan-resolved.js';
 import type { WorkerReply, WorkerTask } from '../../../src/engine/scan/task.js';
 import type { SliceRunner } from '../../../src/engine/scan/slice.js';
-import { runFetchTask } from '../../../src/views/tasks/fetch/fetch-turn.js';
+import { runFetchTask } from '../../../src/views/tasks/fetch/run-fetch-task.js';
 import { newRunner, SteppingClock, WIDE_BOUNDS } from '../scan/scan-harness.js';
 import type { FetchTask } from '../../../src/views/tasks/fetch/fetch-task.js';
 

@@ -58,7 +58,7 @@ export class LogBroker extends AdminBroker {
   /** Each ListOffsets request, as `USER REPLICA_ID TOPIC`. */
   readonly offsetsAsked: string[] = [];
   /** The topics for which Metadata doesn't tell the authorized operations. */
-  readonly untold = new Set<string>();
+  readonly unreported = new Set<string>();
   /** The topics whose `compression.type` is zstd, which an old Fetch can't have. */
   readonly zstdTopics = new Set<string>();
   /** `USER TOPIC` for each Metadata request that asked for those operations. */
@@ -120,7 +120,7 @@ export class LogBroker extends AdminBroker {
 
   protected override operationsOn(topic: string, { session }: BrokerCall, isAsked: boolean): number | undefined {
     if (isAsked) this.rightsAsked.push(`${session.user} ${topic}`);
-    if (!isAsked || this.untold.has(topic)) return undefined;
+    if (!isAsked || this.unreported.has(topic)) return undefined;
     return this.unreadable.has(`${session.user} ${topic}`) ? ALL_OPERATIONS & ~READ : ALL_OPERATIONS;
   }
 

@@ -15,7 +15,7 @@ import { Evaluator } from '../../../src/engine/filter/reference/evaluate.js';
 import type { CompiledScan } from '../../../src/engine/scan/compile/compile.js';
 import { sharedDecoders } from '../../../src/engine/scan/compile/payload-decoders.js';
 import { noCounters } from '../../../src/engine/scan/counters.js';
-import { runFetchTask } from '../../../src/views/tasks/fetch/fetch-turn.js';
+import { runFetchTask } from '../../../src/views/tasks/fetch/run-fetch-task.js';
 import * as fetched from '../../../src/views/tasks/fetch/fetch-task.js';
 import { explainedRecord } from '../../../src/engine/scan/preview/explained-record.js';
 import type { SliceRunner } from '../../../src/engine/scan/slice.js';
@@ -217,7 +217,7 @@ export class TrialWorker {
     const batches = storedBatches(bytes);
     const scan = { scanKey: `trial-${tasks++}`, spec: specOf(filters), topic: 'orders', partition: 0, aborted: [] };
     const owner = { skips: [], ownerBytesMax: 2 ** 30, isFirst: true };
-    const terms = { acquired: undefined, owner, sharersBytesMax: 2 ** 30, compression: 'none' as const };
+    const terms = { acquired: undefined, owner, cachedBytesMax: 2 ** 30, compression: 'none' as const };
     const control = new SharedArrayBuffer(4 * CONTROL_CELLS);
     const results = filters.map(noResult);
     const next = filters.map(() => 0);
@@ -273,17 +273,17 @@ function addFetched(result: PassResult, pass: fetched.FetchPassReply, index: num
   const { cells, starts } = pass;
   if (starts[index] === starts[index + 1]) return undefined;
   // Counts run from the start of the pass. A filter's bytes and pairs begin where those of the step before end.
-  const last = (cell: number): number => cells[starts[index + 1]! - fetched.STEP_CELLS + cell]!;
+  const last = (cell: number): number => cells[starts[index + 1]! - fetched.SECTION_CELLS + cell]!;
   const before = (cell: number): number =>
-    starts[index] === starts[0] ? 0 : cells[starts[index]! - fetched.STEP_CELLS + cell]!;
-  const bytes = pass.bytes.subarray(before(fetched.STEP_BYTES_END), last(fetched.STEP_BYTES_END));
+    starts[index] === starts[0] ? 0 : cells[starts[index]! - fetched.SECTION_CELLS + cell]!;
+  const bytes = pass.bytes.subarray(before(fetched.SECTION_BYTES_END), last(fetched.SECTION_BYTES_END));
   const reader = kafkaReader({ partitionId: 0, baseOffset: 0, sealed: true, verifyChecksums: true });
   for (const { offset, value } of drainBatches(reader, bytes).records) result.delivered.push([offset, base64Of(value)]);
-  for (let at = before(fetched.STEP_LEFT_OUT_END); at < last(fetched.STEP_LEFT_OUT_END); at += 2)
+  for (let at = before(fetched.SECTION_LEFT_OUT_END); at < last(fetched.SECTION_LEFT_OUT_END); at += 2)
     countLeftOut(result, REASON_NAMES[pass.leftOut[at] as Reason], pass.leftOut[at + 1]);
-  result.examined += last(fetched.MARK_EXAMINED);
-  result.unevaluated += last(fetched.STEP_UNEVALUATED);
-  result.dropped += last(fetched.STEP_DROPPED);
-  result.unvalidated += last(fetched.MARK_UNVALIDATED);
-  return last(fetched.MARK_LAST_OFFSET) + 1;
+  result.examined += last(fetched.CHECKPOINT_EXAMINED);
+  result.unevaluated += last(fetched.SECTION_UNEVALUATED);
+  result.dropped += last(fetched.SECTION_DROPPED);
+  result.unvalidated += last(fetched.CHECKPOINT_UNVALIDATED);
+  return last(fetched.CHECKPOINT_LAST_OFFSET) + 1;
 }

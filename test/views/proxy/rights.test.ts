@@ -39,7 +39,7 @@ async function revoked(delayMs = 0): Promise<Connection> {
 test.each([
   ['Read', READ, 'granted'],
   ['only Describe', DESCRIBE, 'denied'],
-  ['no operations', { ...READ, operations: -(2 ** 31) }, 'untold'],
+  ['no operations', { ...READ, operations: -(2 ** 31) }, 'unreported'],
   ['Read beside an error', { ...READ, error: KAFKA_ERRORS.topicForbidden }, 'denied'],
   ['an unknown topic', { ...READ, error: KAFKA_ERRORS.unknownTopic }, 'no topic'],
   ['nothing about the topic', undefined, 'denied'],

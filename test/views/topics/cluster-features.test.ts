@@ -90,9 +90,9 @@ it('finds no views if topics have no ids', async () => {
 });
 
 it("finds no private views if the broker doesn't report authorized operations", async () => {
-  broker.untold.add('orders');
-  const untold = "no The broker doesn't report authorized operations.";
-  expect(await check(IAM)).toMatchObject({ views: 'yes', 'fetching once': untold, 'private views': untold });
+  broker.unreported.add('orders');
+  const unreported = "no The broker doesn't report authorized operations.";
+  expect(await check(IAM)).toMatchObject({ views: 'yes', 'fetching once': unreported, 'private views': unreported });
 });
 
 it('finds none if the broker reports no right at all', async () => {

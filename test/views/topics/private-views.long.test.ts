@@ -143,7 +143,7 @@ describe('a private view', () => {
   it.each([
     ['base_forbidden', "the login can't read", () => stage.broker.unreadable.add(`${LOGIN} ${base}`)],
     ['base_forbidden', "the login can't describe", () => stage.broker.hidden.add(`${LOGIN} ${base}`)],
-    ['base_forbidden', 'no operations are told', () => stage.broker.untold.add(base)],
+    ['base_forbidden', 'no operations are told', () => stage.broker.unreported.add(base)],
     ['no_authorizer', 'security is off', () => (stage.broker.aclReply = { error: KAFKA_ERRORS.securityDisabled })],
   ])('has the problem %s if %s, and no other is made', async (code, _, spoil) => {
     await viewFor().create(base, EU, WITHOUT_ACL);

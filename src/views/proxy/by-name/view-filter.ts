@@ -1,7 +1,7 @@
 /**
  * Applies a view's filter to a chunk of batches from its base (source topic), outside the Kafka proxy. It builds the
- * filtered chunk, finds the first match, or explains one record. It uses the same worker task (a *pass*) as a
- * consumer's Fetch. `unjudged` is the part of the chunk that hasn't been evaluated yet.
+ * filtered chunk, finds the first match, or explains one record. It uses the same worker task as a consumer's Fetch.
+ * `pending` is the part of the chunk that hasn't been evaluated yet.
  *
  * Invariant: of a record that the view doesn't deliver, the result has at most the offset and reason of a fault.
  */
@@ -12,8 +12,13 @@ import { WINDOW_WORK_MAX } from '../../../core/limits/expression-limits.js';
 import { DEADLINE_MS_DEFAULT } from '../../../core/limits/limits.js';
 import { REASON_NAMES } from '../../../core/record/verdict.js';
 import { FetchedBatches, progressBatch } from '../../../connectors/kafka/client/fetched-batches.js';
-import { type FetchJob, type FetchPassReply, MARK_FETCHED_AT, MARK_LAST_OFFSET } from '../../tasks/fetch/fetch-task.js';
-import { type OwnerTerms, STEP_CELLS, STEP_LAST_KEPT } from '../../tasks/fetch/fetch-task.js';
+import {
+  type FetchJob,
+  type FetchPassReply,
+  CHECKPOINT_FETCHED_AT,
+  CHECKPOINT_LAST_OFFSET,
+} from '../../tasks/fetch/fetch-task.js';
+import { type OwnerTerms, SECTION_CELLS, SECTION_LAST_KEPT } from '../../tasks/fetch/fetch-task.js';
 import type { FateFinder, RecordFate } from '../../status/record-fate.js';
 import type { ResolvedEntry } from '../../../engine/scan/plan/plan-resolved.js';
 import type { LogChunk, RecordFault } from '../../../engine/source/log-chunk.js';
@@ -22,13 +27,13 @@ import type { FirstMatch, MatchFinder } from '../../status/match-cursor.js';
 import { sharedCopyOf } from '../../../core/copy-bytes.js';
 import type { CostlyRecords } from '../passes/costly-records.js';
 import { type PlannedFilter, PlannedFilters } from '../passes/planned-filters.js';
-import { Unjudged } from '../passes/unjudged.js';
+import { PendingBatches } from '../passes/pending-batches.js';
 
 export interface ViewFilterDeps {
   readonly clock: Clock;
   readonly fetched: FetchedSchemas | undefined;
   readonly costly: CostlyRecords;
-  /** Waits for a turn on a worker. Throws the job's refusal. */
+  /** Waits for a worker. Throws the job's refusal. */
   runPass(job: FetchJob, signal: AbortSignal): Promise<FetchPassReply>;
 }
 
@@ -53,18 +58,18 @@ export class ViewFilter implements MatchFinder, FateFinder {
     const firstOffset = Math.max(from, stored.logStart);
     const output = new ViewBatches(stored, firstOffset);
     const topicSchemas = this.#deps.fetched?.metIn(this.#base);
-    while (output.wantsMore && (output.work < WINDOW_WORK_MAX || output.unjudged.next === firstOffset)) {
-      const room = BROKER_CHUNK_BYTES - output.length;
+    while (output.wantsMore && (output.work < WINDOW_WORK_MAX || output.pending.next === firstOffset)) {
+      const ownerBytesMax = BROKER_CHUNK_BYTES - output.length;
       const workMax = output.work < WINDOW_WORK_MAX ? WINDOW_WORK_MAX - output.work : undefined;
       await this.#pass(
         output,
         partition,
-        { skips: [], ownerBytesMax: room, isFirst: output.length === 0, listsFaults: true, workMax },
+        { skips: [], ownerBytesMax, isFirst: output.length === 0, listsFaults: true, workMax },
         topicSchemas,
         signal,
       );
     }
-    const { next: nextOffset } = output.unjudged;
+    const { next: nextOffset } = output.pending;
     if (output.damage !== undefined && nextOffset === firstOffset)
       refuse('source_corrupt', `The batch at offset ${firstOffset} of ${this.#base} can't be read (${output.damage}).`);
     const { faults, work } = output;
@@ -81,7 +86,7 @@ export class ViewFilter implements MatchFinder, FateFinder {
     const output = new ViewBatches(stored, from);
     const topicSchemas = this.#deps.fetched?.metIn(this.#base);
     try {
-      // With `room: 0` bytes of output, a pass stops before the first record that it would deliver.
+      // With `ownerBytesMax: 0`, a pass stops before the first record that it would deliver.
       while (output.wantsMore)
         await this.#pass(output, partition, { skips, ownerBytesMax: 0, isFirst: false }, topicSchemas, signal);
     } catch (thrown) {
@@ -89,7 +94,7 @@ export class ViewFilter implements MatchFinder, FateFinder {
       this.#planned = undefined;
       throw thrown;
     }
-    const { next, bytesLeft } = output.unjudged;
+    const { next, bytesLeft } = output.pending;
     return { next, isWaiting: bytesLeft > 0, hasLeftOut: output.leftOut !== undefined };
   }
 
@@ -97,9 +102,9 @@ export class ViewFilter implements MatchFinder, FateFinder {
     const output = new ViewBatches(stored, offset);
     const topicSchemas = this.#deps.fetched?.metIn(this.#base);
     const terms = { skips: [], ownerBytesMax: BROKER_CHUNK_BYTES, isFirst: true, lastOffset: offset };
-    while (output.wantsMore && output.unjudged.next <= offset)
+    while (output.wantsMore && output.pending.next <= offset)
       await this.#pass(output, partition, terms, topicSchemas, signal);
-    const isPassed = output.unjudged.next > offset;
+    const isPassed = output.pending.next > offset;
     return { isDelivered: output.length > 0, stop: isPassed ? undefined : output.stop, leftOut: output.leftOut };
   }
 
@@ -112,14 +117,14 @@ export class ViewFilter implements MatchFinder, FateFinder {
   ): Promise<void> {
     const { clock, fetched, costly } = this.#deps;
     this.#planned ??= await new PlannedFilters(fetched).plan(this.#entry, clock.nowMs() + DEADLINE_MS_DEFAULT, signal);
-    const { batches, at, next } = output.unjudged;
-    const location = { filter: this.#planned, topic: this.#base, partition, unjudged: output.unjudged };
-    const caution = costly.cautionAt(location);
+    const { batches, at, next } = output.pending;
+    const location = { filter: this.#planned, topic: this.#base, partition, pending: output.pending };
+    const probe = costly.probeAt(location);
     const job: FetchJob = {
       ...this.#planned.alone,
       filters: [0],
-      owner: { ...owner, caution },
-      sharersBytesMax: Infinity,
+      owner: { ...owner, probe },
+      cachedBytesMax: Infinity,
       answers: topicSchemas?.answers,
       topic: this.#base,
       partition,
@@ -131,7 +136,7 @@ export class ViewFilter implements MatchFinder, FateFinder {
     };
     const reply = await this.#deps.runPass(job, signal).catch((thrown: unknown) => {
       // Don't count an abort as the record's failure: the pass may still be running.
-      if (!signal.aborted) costly.noteFailure(location, caution);
+      if (!signal.aborted) costly.noteFailure(location, probe);
       throw thrown;
     });
     output.add(reply);
@@ -144,7 +149,7 @@ export class ViewFilter implements MatchFinder, FateFinder {
 
 /** The output of the passes over one chunk so far. */
 class ViewBatches {
-  readonly unjudged: Unjudged;
+  readonly pending: PendingBatches;
   readonly faults: RecordFault[] = [];
   length = 0;
   work = 0;
@@ -155,11 +160,11 @@ class ViewBatches {
   #end: FetchPassReply['end'] = null;
 
   constructor({ bytes, aborted }: LogChunk, from: number) {
-    this.unjudged = new Unjudged(new FetchedBatches(bytes, aborted), from);
+    this.pending = new PendingBatches(new FetchedBatches(bytes, aborted), from);
   }
 
   get damage(): string | undefined {
-    return this.#end?.damage ?? this.unjudged.damage;
+    return this.#end?.damage ?? this.pending.damage;
   }
 
   get stop(): RecordFate['stop'] {
@@ -169,7 +174,7 @@ class ViewBatches {
   get wantsMore(): boolean {
     const canContinue = this.#end === null || this.#end.wanted !== undefined;
     return (
-      canContinue && this.damage === undefined && this.unjudged.bytesLeft > 0 && this.faults.length < VIEW_FAULTS_MAX
+      canContinue && this.damage === undefined && this.pending.bytesLeft > 0 && this.faults.length < VIEW_FAULTS_MAX
     );
   }
 
@@ -178,9 +183,9 @@ class ViewBatches {
     if (leftOut.length > 0) this.leftOut ??= REASON_NAMES[leftOut[0]!];
     this.#end = end;
     if (starts[0] === starts[1]) return;
-    const step = cells.subarray(starts[1]! - STEP_CELLS);
-    this.unjudged.pass(step[MARK_LAST_OFFSET]!, this.unjudged.at + step[MARK_FETCHED_AT]!);
-    this.#lastKept = Math.max(this.#lastKept, step[STEP_LAST_KEPT]!);
+    const step = cells.subarray(starts[1]! - SECTION_CELLS);
+    this.pending.pass(step[CHECKPOINT_LAST_OFFSET]!, this.pending.at + step[CHECKPOINT_FETCHED_AT]!);
+    this.#lastKept = Math.max(this.#lastKept, step[SECTION_LAST_KEPT]!);
     this.#parts.push(bytes);
     this.length += bytes.length;
     for (const fault of faults) this.faults.push(fault);
@@ -188,7 +193,7 @@ class ViewBatches {
 
   /** Joins the batches, and appends a marker batch that advances the reader past the offsets after the last match. */
   finish(): LogChunk['bytes'] {
-    const lastOffset = this.unjudged.next - 1;
+    const lastOffset = this.pending.next - 1;
     const markers = this.#lastKept < lastOffset ? [progressBatch('commit', lastOffset, NONE, NONE)] : [];
     return new Uint8Array(sharedCopyOf(Buffer.concat([...this.#parts, ...markers])));
   }

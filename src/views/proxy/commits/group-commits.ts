@@ -14,7 +14,7 @@ import { OFFSET_COMMIT } from '../../../connectors/kafka/protocol/commit-message
 import { KAFKA_ERRORS } from '../../../connectors/kafka/protocol/error-codes.js';
 import { OFFSET_FETCH_FULL } from '../../../connectors/kafka/protocol/group-messages.js';
 import { keyOf } from '../fetch-messages.js';
-import type { NamedPartition } from '../pace.js';
+import type { NamedPartition } from '../rate-limiter.js';
 import type { Committer } from './membership.js';
 
 /** Version 7 is the first that tells of pending transactions, and the last with one group. */

@@ -9,7 +9,7 @@ import { readableEnd } from '../../../connectors/kafka/client/fetch-ends.js';
 import { versionOf } from '../../status/gaps.js';
 import type { FetchCall } from '../exchange.js';
 import type { FilteredRecords } from '../passes/filter-request.js';
-import type { Chunk, FetchStep } from './gap-reader.js';
+import type { Chunk, FetchIteration } from './gap-reader.js';
 import { stopOf } from './group-stops.js';
 import type { FilteredSelection, ReaderOfTopic } from './selections.js';
 import type { Warnings } from './warnings.js';
@@ -40,7 +40,7 @@ export class Departures {
   }
 
   note(
-    { call, request }: FetchStep,
+    { call, request }: FetchIteration,
     { key, asked, route, fetched }: Chunk,
     { common }: FilteredSelection,
     filtered: FilteredRecords,

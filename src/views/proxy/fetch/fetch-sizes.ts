@@ -11,7 +11,7 @@ import { RecentlyUsed } from '../../../core/recently-used.js';
 import type { FetchCall } from '../exchange.js';
 import type { FilteredRecords } from '../passes/filter-request.js';
 import { type RequestedPartition, type FetchRequest, keyOf } from '../fetch-messages.js';
-import type { TurnEntry } from './partition-turns.js';
+import type { OrderEntry } from './partition-order.js';
 
 type Limits = Pick<FetchRequest, 'bytesMax' | 'partitions'>;
 
@@ -24,7 +24,7 @@ const FILL = 3 / 4;
 /** Target time for filtering one fetch, which all its partitions wait for. It is half of a client's default wait. */
 const FILTER_MS = 250;
 /** Target time for fetching plus filtering, for slow links. A short-lived consumer wastes its last fetch. */
-const STEP_MS = 1000;
+const ITERATION_MS = 1000;
 /** After `noteMissed`, this many fetches keep the client's limits. A failed large fetch costs as much as a good one. */
 const UNENLARGED_FETCHES = 32;
 
@@ -39,27 +39,27 @@ export class FetchSizes {
   }
 
   /**
-   * Computes a partition's next size. `matchBytesMax` is the byte limit that its matches had, `tookMs` the time for filtering
-   * the whole fetch, and `stepMs` that time plus the broker's.
+   * Computes a partition's next size. `matchBytesMax` is the byte limit that its matches had, `tookMs` the time for
+   * filtering the whole fetch, and `iterationMs` that time plus the broker's.
    */
   note(
     key: string,
     { counts, records, lastOffset }: FilteredRecords,
     matchBytesMax: number,
     tookMs: number,
-    stepMs: number,
+    iterationMs: number,
   ): void {
     const factor = Math.min(
       GROWTH,
       (FILL * matchBytesMax) / (records.length + 1),
       FILTER_MS / tookMs,
-      STEP_MS / stepMs,
+      ITERATION_MS / iterationMs,
     );
     this.#sizes.set(key, { offset: lastOffset + 1, bytes: counts.bytesExamined * factor }, 0);
   }
 
   /** Returns the limit and the partitions for the broker. Call it once for each request. */
-  chooseBrokerLimits(call: FetchCall, request: FetchRequest, taken: readonly TurnEntry[]): Limits {
+  chooseBrokerLimits(call: FetchCall, request: FetchRequest, taken: readonly OrderEntry[]): Limits {
     const isNarrow = this.#narrowFetches > 0;
     if (isNarrow) this.#narrowFetches -= 1;
     const sizes = taken.map(({ key, sent }) => {

@@ -25,7 +25,7 @@ import type { FilteringOptions } from '../fetch-options.js';
 import { STALL_CAUSES, type StallCause } from '../stall-causes.js';
 import type { ReaderOfTopic } from './selections.js';
 import type { Warnings } from './warnings.js';
-import type { QuietPartition, ViewAnswer, ViewRead } from '../view-logs/view-read.js';
+import type { UnchangedPartition, ViewAnswer, ViewRead } from '../view-logs/view-read.js';
 import type { LogEnds } from './log-ends.js';
 import type { RequestedPartition, FetchedPartition, FetchRequest, PartitionToServe } from '../fetch-messages.js';
 import type { RejectedRanges } from './progress.js';
@@ -53,12 +53,12 @@ export class FetchWatch {
   readonly #timer: NodeJS.Timeout;
   #routes: ReadonlyMap<string, FetchRoute | Route>;
   /** What the Fetch is waiting for. Undefined once it has ended. */
-  #step: StallCause | undefined = 'checking rights';
+  #phase: StallCause | undefined = 'checking rights';
   #read: ViewRead | undefined;
   #isThrottled = false;
   /** In the order in which they are served. Undefined until the broker has answered. */
   #answers: readonly Answer[] | undefined;
-  #quiet: readonly QuietPartition[] = [];
+  #unchanged: readonly UnchangedPartition[] = [];
   /** From then on the client is owed its reply. */
   #dueAtMs: number;
   #reportedAtMs = -Infinity;
@@ -92,8 +92,8 @@ export class FetchWatch {
   }
 
   /** The Fetch now waits for this. */
-  noteStep(step: StallCause): void {
-    this.#step = step;
+  notePhase(phase: StallCause): void {
+    this.#phase = phase;
   }
 
   /** It knows why its own partitions wait. */
@@ -101,10 +101,10 @@ export class FetchWatch {
     this.#read = read;
   }
 
-  noteAnswers(answers: readonly Answer[], quiet: readonly QuietPartition[], throttleMs = 0): void {
+  noteAnswers(answers: readonly Answer[], unchanged: readonly UnchangedPartition[], throttleMs = 0): void {
     const nowMs = this.#context.options.clock.nowMs();
     this.#answers = answers;
-    this.#quiet = quiet;
+    this.#unchanged = unchanged;
     this.#isThrottled = throttleMs > 0;
     this.#dueAtMs = Math.min(this.#dueAtMs, nowMs);
     for (const { asked, answeredAtMs = nowMs } of answers)
@@ -134,7 +134,7 @@ export class FetchWatch {
   /** `served` is undefined if the Fetch has failed. */
   end(served: ReadonlyMap<RequestedPartition, FetchedPartition> | undefined, rejectedRanges: RejectedRanges): void {
     clearInterval(this.#timer);
-    this.#step = undefined;
+    this.#phase = undefined;
     // A client that the broker hasn't answered may not even have logged in.
     if (this.#answers === undefined || this.#call.disconnected.aborted) return;
     let hasOthersServed = false;
@@ -149,7 +149,7 @@ export class FetchWatch {
         this.#judge(answer, answer, reply?.error);
       hasOthersServed ||= hasMoved;
     }
-    this.#releaseQuiet();
+    this.#releaseUnchanged();
     this.#judgeUnanswered();
   }
 
@@ -160,9 +160,10 @@ export class FetchWatch {
   }
 
   #judgeUnanswered(): void {
-    if (this.#answers !== undefined && this.#answers.length + this.#quiet.length === this.#partitions.length) return;
+    if (this.#answers !== undefined && this.#answers.length + this.#unchanged.length === this.#partitions.length)
+      return;
     const answered = new Set(this.#answers?.map(({ asked }) => asked));
-    for (const { partition } of this.#quiet) answered.add(partition.asked);
+    for (const { partition } of this.#unchanged) answered.add(partition.asked);
     for (const partition of this.#partitions) {
       const { asked } = partition;
       // While the broker answers, its turn will come.
@@ -209,7 +210,7 @@ export class FetchWatch {
     const log = { topic, id: reader.is === 'view' ? reader.view.base_id : undefined };
     const end = this.#context.ends.of(log, seen.wait.partition_id, this.#request.isCommitted, seen.sinceMs);
     if (end === undefined) return true;
-    seen.hasRecords = end === 'untold' ? seen.hasRecords || error === KAFKA_ERRORS.none : seen.wait.offset < end;
+    seen.hasRecords = end === 'unreported' ? seen.hasRecords || error === KAFKA_ERRORS.none : seen.wait.offset < end;
     return seen.hasRecords;
   }
 
@@ -225,12 +226,12 @@ export class FetchWatch {
   }
 
   /** PERF: it asks once for each view whether any of its readers waits. */
-  #releaseQuiet(): void {
+  #releaseUnchanged(): void {
     const { waits } = this.#context.options.groupMonitor.tallies;
     if (waits.isEmpty) return;
     let topic: string | undefined;
     let hasWaits = false;
-    for (const { partition } of this.#quiet) {
+    for (const { partition } of this.#unchanged) {
       if (partition.asked.topic !== topic) {
         const reading = this.#readingOf(partition.asked);
         const group = reading && this.#groupOf(reading);
@@ -281,18 +282,18 @@ export class FetchWatch {
     if (error !== KAFKA_ERRORS.none) return `The broker answers with Kafka's error code ${error}.`;
     const route = this.#routes.get(asked.topic)!;
     if (route.is === 'closed') return STALL_CAUSES.unlisted;
-    const needsLogin = 'way' in route && route.way === 'shared only';
+    const needsLogin = 'mode' in route && route.mode === 'shared only';
     const { fallback } = this.#context.options.proxyState.baseReads.of(topic);
     if (needsLogin && fallback !== undefined && (answer === undefined || this.#doubted?.has(asked)))
       return `Winnow's principal can't fetch the base. ${fallback}`;
     return STALL_CAUSES[this.#causeOf(asked, answer, needsLogin)];
   }
 
-  /** While the Fetch is under way, its step holds up all its partitions. Afterwards each has its own cause. */
+  /** While the Fetch is under way, its phase holds up all its partitions. Afterwards each has its own cause. */
   #causeOf(asked: RequestedPartition, answer: Answer | undefined, needsLogin: boolean): StallCause {
-    const step = this.#step;
-    if (step === 'forwarding' && this.#call.isWaitingForMemory()) return 'reply memory';
-    if (step !== undefined) return (step === 'fetching' ? this.#read?.findStallCause(asked) : undefined) ?? step;
+    const phase = this.#phase;
+    if (phase === 'forwarding' && this.#call.isWaitingForMemory()) return 'reply memory';
+    if (phase !== undefined) return (phase === 'fetching' ? this.#read?.findStallCause(asked) : undefined) ?? phase;
     if (answer !== undefined && (answer.fetched.records.length > 0 || answer.ready !== undefined)) return 'unknown';
     const ofLog = this.#read?.findStallCause(asked);
     if (ofLog !== undefined) return ofLog;

@@ -2,8 +2,9 @@
  * Answers Fetch requests: decides where each partition is read from, and which of the results the client may get
  * (docs/contract/kafka-progress.md).
  *
- * A Fetch runs one *step*, or several if it reads on past rejected records (read-on.ts). A step has up to `TRIES_MAX`
- * attempts. Each attempt routes the topics, passes the gate, waits for data, passes the gate again, and filters.
+ * A Fetch runs one iteration, or several if it continues past rejected records (fetch-loop.ts). An iteration has up to
+ * `TRIES_MAX` attempts. Each attempt routes the topics, passes the gate, waits for data, passes the gate again, and
+ * filters.
  *
  * Invariants:
  * - A request is routed by the cached catalog, and the routes are confirmed after the broker has replied. So the
@@ -28,7 +29,7 @@ import type { Selections } from './selections.js';
 import type { Closed, Warnings } from './warnings.js';
 import { advertise } from '../replies.js';
 import type { ViewLogs } from '../view-logs/view-logs.js';
-import type { QuietPartition, ViewAnswer, ViewPartition } from '../view-logs/view-read.js';
+import type { UnchangedPartition, ViewAnswer, ViewPartition } from '../view-logs/view-read.js';
 import { noteForbidden } from './audited.js';
 import { compressionFor } from './compression.js';
 import { FetchSizes } from './fetch-sizes.js';
@@ -44,7 +45,7 @@ import {
   viewOf,
 } from './gate.js';
 import { type ClientAnswer, type ClientPartition, gather, type Gathered, type Sources } from './gather.js';
-import { type Chunk, type FetchStep, GapReader } from './gap-reader.js';
+import { type Chunk, type FetchIteration, GapReader } from './gap-reader.js';
 import { LastGate } from './last-gate.js';
 import { LogEnds } from './log-ends.js';
 import { keyOf, readFetchRequest, writeFetchReply } from '../fetch-messages.js';
@@ -55,11 +56,11 @@ import type {
   PartitionToServe,
   ReplyTopic,
 } from '../fetch-messages.js';
-import { PartitionTurns } from './partition-turns.js';
-import { FRUITLESS_MS, PollPace } from './poll-pace.js';
+import { PartitionOrder } from './partition-order.js';
+import { NO_PROGRESS_MS, PollBackoff } from './poll-backoff.js';
 import { needsOwnWatermark } from '../libraries.js';
 import { RejectedRanges } from './progress.js';
-import { hasNotice, ReadOn } from './read-on.js';
+import { hasNotice, FetchLoop } from './fetch-loop.js';
 import { resolveRoute } from './routes.js';
 import { type Fetching, FetchServing, type Served } from './serving.js';
 import { Silence } from './silence.js';
@@ -67,10 +68,10 @@ import { Throttle } from './throttle.js';
 import type { TimedCall } from './timed-call.js';
 
 /** The state that a client connection keeps from one Fetch to the next. */
-interface Connection extends Omit<Fetching, keyof FetchStep | 'confirmed' | 'watch' | 'readOn'> {
+interface Connection extends Omit<Fetching, keyof FetchIteration | 'confirmed' | 'watch' | 'loop'> {
   readonly silence: Silence;
   readonly lastGate: LastGate;
-  readonly pace: PollPace;
+  readonly backoff: PollBackoff;
   readonly throttle: Throttle;
 }
 
@@ -91,14 +92,14 @@ interface Confirmed {
 interface Outcome extends Pick<Gathered, 'reply'> {
   readonly served: Served;
   /** In the order of the request. */
-  readonly quiet: readonly QuietPartition[];
+  readonly unchanged: readonly UnchangedPartition[];
   readonly errors: ReadonlyMap<string, number | undefined>;
   readonly endpoints: NonNullable<Gathered['reply']>['endpoints'];
 }
 
 /**
- * A step that would return nothing is retried if its fetch cache was closed, if it has just looked up its filter, or if
- * it needs its own filter pass. All three can happen in a row, so the fourth attempt is the last.
+ * An iteration that would return nothing is retried if its fetch cache was closed, if it has just looked up its filter,
+ * or if it needs its own filter pass. All three can happen in a row, so the fourth attempt is the last.
  */
 const TRIES_MAX = 4;
 
@@ -130,48 +131,49 @@ export class Fetches {
     const request = readFetchRequest(call.body, version);
     // An incremental Fetch lists only what changed in its fetch session, and the proxy keeps no sessions.
     if (request.sessionEpoch > 0) {
-      await timed.idle(FRUITLESS_MS);
+      await timed.idle(NO_PROGRESS_MS);
       return writeFetchReply({ error: KAFKA_ERRORS.fetchSessionIdNotFound }, version);
     }
     const names = listTopics(request.partitions);
     if (version >= FETCH_TOPIC_IDS_FROM) await call.learnTopics(names);
     const holding = call.commits?.noteFetch(call, request);
     if (holding !== undefined) await timed.waiting(holding);
-    const { pace, throttle } = this.#connectionOf(call);
-    let paced = pace.withWait(request);
-    if (throttle.begin(call, names)) paced = await throttle.admit(paced, timed);
+    const { backoff, throttle } = this.#connectionOf(call);
+    let adjusted = backoff.withWait(request);
+    if (throttle.begin(call, names)) adjusted = await throttle.admit(adjusted, timed);
     // PERF: objects that outlive the wait reach V8's old generation. So a Fetch waits before it makes most of them.
-    const opened = this.#openLikeLastFetch(call, paced, names);
-    if (opened?.sources.read !== undefined) await timed.waiting(opened.sources.read.wait(timed.endOf(paced.waitMs), 0));
-    return this.#buildReply(call, request, paced, names, timed, opened);
+    const opened = this.#openLikeLastFetch(call, adjusted, names);
+    if (opened?.sources.read !== undefined)
+      await timed.waiting(opened.sources.read.wait(timed.endOf(adjusted.waitMs), 0));
+    return this.#buildReply(call, request, adjusted, names, timed, opened);
   }
 
   /**
-   * Runs the steps and encodes the reply. `paced` is `request` with the wait and the byte limits that the proxy
+   * Runs the iterations and encodes the reply. `adjusted` is `request` with the wait and the byte limits that the proxy
    * applies.
    */
   async #buildReply(
     call: FetchCall,
     request: FetchRequest,
-    paced: FetchRequest,
+    adjusted: FetchRequest,
     names: readonly string[],
     timed: TimedCall,
     opened: Opened | undefined,
   ): Promise<Uint8Array[]> {
-    const readOn = new ReadOn(paced);
-    let outcome = opened && (await this.#runAttempt(call, readOn, names, timed, 1, opened));
-    outcome ??= await this.#runStep(call, readOn, names, timed, opened === undefined ? 1 : 2);
+    const loop = new FetchLoop(adjusted);
+    let outcome = opened && (await this.#runAttempt(call, loop, names, timed, 1, opened));
+    outcome ??= await this.#runIteration(call, loop, names, timed, opened === undefined ? 1 : 2);
     const mayGoOn = ({ reply, errors }: Outcome): boolean =>
       timed.leftOf(request.waitMs) > 0 && !isRefusedOrThrottled(reply) && !hasErrors(errors) && !call.hasLoginEnded();
-    while (mayGoOn(outcome) && readOn.prepareNextStep(outcome.served)) {
+    while (mayGoOn(outcome) && loop.prepareNextIteration(outcome.served)) {
       call.release();
-      outcome = await this.#runStep(call, readOn, names, timed);
+      outcome = await this.#runIteration(call, loop, names, timed);
     }
     const { reply, served, errors, endpoints: told } = outcome;
-    const { pace, throttle } = this.#connectionOf(call);
-    const leastMs = pace.noteReply(readOn.isAtEnd(served), readOn.isFruitless(served));
+    const { backoff, throttle } = this.#connectionOf(call);
+    const leastMs = backoff.noteReply(loop.isAtEnd(served), loop.hasNoProgress(served));
     if (leastMs > 0) await timed.idle(leastMs);
-    const topics = buildReplyTopics(readOn, outcome, needsOwnWatermark(call, request));
+    const topics = buildReplyTopics(loop, outcome, needsOwnWatermark(call, request));
     const noting = call.commits?.noteReply(call, request, topics);
     if (noting !== undefined) await timed.waiting(noting);
     const endpoints = told && (await advertise(told, call));
@@ -181,16 +183,16 @@ export class Fetches {
     return writeFetchReply({ throttleMs, error: reply?.error, topics, endpoints }, call.version);
   }
 
-  async #runStep(
+  async #runIteration(
     call: FetchCall,
-    readOn: ReadOn,
+    loop: FetchLoop,
     names: readonly string[],
     timed: TimedCall,
     firstTry = 1,
   ): Promise<Outcome> {
     let outcome: Outcome | undefined;
     for (let tries = firstTry; outcome === undefined; tries++)
-      outcome = await this.#runAttempt(call, readOn, names, timed, tries);
+      outcome = await this.#runAttempt(call, loop, names, timed, tries);
     return outcome;
   }
 
@@ -225,18 +227,18 @@ export class Fetches {
     return all.filter((one) => !isPaused?.(one) && !throttle.held.has(one.asked.topic) && !held?.has(one.key));
   }
 
-  /** Returns undefined if the step needs another attempt. */
+  /** Returns undefined if the iteration needs another attempt. */
   async #runAttempt(
     call: FetchCall,
-    readOn: ReadOn,
+    loop: FetchLoop,
     names: readonly string[],
     timed: TimedCall,
     tries: number,
     opened?: Opened,
   ): Promise<Outcome | undefined> {
     const { policies, settings, metrics, clock } = this.#options;
-    const { request } = readOn;
-    const { turns, rejectedRanges, gaps, sizes, filled, silence, lastGate, throttle } = this.#connectionOf(call);
+    const { request } = loop;
+    const { order, rejectedRanges, gaps, sizes, filled, silence, lastGate, throttle } = this.#connectionOf(call);
     // Route by the cached catalog. A client that may not even have logged in mustn't cause a catalog query.
     const guessed = this.#routeTopics(call, names);
     const awake = opened?.awake ?? this.#listActivePartitions(call, request);
@@ -249,8 +251,8 @@ export class Fetches {
       startedAtMs,
       confirmed,
       watch,
-      readOn,
-      turns,
+      loop,
+      order,
       rejectedRanges,
       gaps,
       sizes,
@@ -259,7 +261,7 @@ export class Fetches {
     let sources = opened?.sources;
     let served: Served | undefined;
     let gathered: Gathered;
-    let quiet: readonly QuietPartition[];
+    let unchanged: readonly UnchangedPartition[];
     let [before, after]: Gates[] = [];
     const wasLoggedIn = opened !== undefined || !call.hasLoginEnded();
     try {
@@ -268,33 +270,33 @@ export class Fetches {
       watch.noteGates(before);
       sources ??= this.#openSources(call, request, awake, before);
       watch.noteRead(sources.read);
-      const isFirst = tries === 1 && readOn.isFirstStep && throttle.waitedMs === 0;
+      const isFirst = tries === 1 && loop.isFirstIteration && throttle.waitedMs === 0;
       gathered = await gather(fetching, timed, sources, metrics, isFirst);
-      const ofViews = sources.read?.answers() ?? { answers: [], quiet: [] };
-      const answers = turns.inOrder<ClientAnswer | ViewAnswer>(
+      const ofViews = sources.read?.answers() ?? { answers: [], unchanged: [] };
+      const answers = order.inOrder<ClientAnswer | ViewAnswer>(
         gathered.answers.length === 0 ? ofViews.answers : [...gathered.answers, ...ofViews.answers],
       );
-      watch.noteAnswers(answers, ofViews.quiet, gathered.reply?.throttleMs);
-      watch.noteStep('catalog');
+      watch.noteAnswers(answers, ofViews.unchanged, gathered.reply?.throttleMs);
+      watch.notePhase('catalog');
       const found = await this.#confirmRoutes(fetching, awake, before, gathered.reply?.partitions ?? []);
       // If the login has expired during the wait, the broker would close the connection at a request for the reader's
       // rights. So the reply is empty, and the client can log in again.
       const routes: Routes = wasLoggedIn && call.hasLoginEnded() ? new Map() : found.routes;
       const wasShared = ({ name }: StoredView): boolean => sources!.sharedViews.has(name);
-      watch.noteStep('checking rights');
-      silence.compare(ofViews.quiet, request.partitions.length);
+      watch.notePhase('checking rights');
+      silence.compare(ofViews.unchanged, request.partitions.length);
       const trustedMs = silence.rightsTrustedMs(clock.nowMs());
       after =
         lastGate.gatesOf(routes, call, wasShared, trustedMs) ??
         (await passGate(routes, call, wasShared, settings, trustedMs)).routes;
       lastGate.note(routes, after);
       watch.noteConfirmed(after);
-      if (tries === 1 && readOn.isFirstStep)
+      if (tries === 1 && loop.isFirstIteration)
         for (const route of after.values()) if (route.is === 'open') call.load?.noteFetch(route);
       for (const [name, route] of routes)
         if (route.is === 'open' && isForbidden(after.get(name)!)) noteForbidden(call, route);
-      quiet = keepAllowedQuiet(ofViews.quiet, before, after);
-      silence.noteAllowed(quiet, request.partitions.length, clock.nowMs());
+      unchanged = keepAllowedUnchanged(ofViews.unchanged, before, after);
+      silence.noteAllowed(unchanged, request.partitions.length, clock.nowMs());
       const chunks = keepAllowedAnswers(answers, before, after);
       served = chunks.length === 0 ? new Map() : await this.#serving.serve(fetching, chunks, found.graced);
     } finally {
@@ -312,14 +314,14 @@ export class Fetches {
       ![...after].some(([name, route]) => route.is === 'open' && !throttle.held.has(name))
     )
       await timed.idle(waitMs);
-    return { served, quiet, errors, reply, endpoints: reply?.endpoints ?? read?.endpoints };
+    return { served, unchanged, errors, reply, endpoints: reply?.endpoints ?? read?.endpoints };
   }
 
   async #passGateBeforeWait(call: FetchCall, guessed: Routes, trustedMs: number): Promise<Gates> {
     const mayShare = (view: StoredView): boolean => this.#mayShare(call, view);
-    const { routes, untold } = await passGate(guessed, call, mayShare, this.#options.settings, trustedMs);
+    const { routes, unreported } = await passGate(guessed, call, mayShare, this.#options.settings, trustedMs);
     call.disconnected.throwIfAborted();
-    for (const view of untold) this.#viewLogs!.noteUnknownRights(call, view);
+    for (const view of unreported) this.#viewLogs!.noteUnknownRights(call, view);
     return routes;
   }
 
@@ -343,7 +345,7 @@ export class Fetches {
       if (route.is === 'closed') continue;
       const view = viewOf(route);
       if (view !== undefined && sharedViews.has(view.name)) shared.push({ key, asked, sent, view });
-      else if (route.way === 'shared only') hasUnserved = true;
+      else if (route.mode === 'shared only') hasUnserved = true;
       else {
         const { index, leaderEpoch, offset, lastFetchedEpoch, logStart, bytesMax, tags = [] } = sent;
         const topic = route.source;
@@ -351,7 +353,7 @@ export class Fetches {
           key,
           asked,
           sent: { topic, index, leaderEpoch, offset, lastFetchedEpoch, logStart, bytesMax, tags },
-          way: route.way,
+          mode: route.mode,
         });
       }
     }
@@ -362,15 +364,15 @@ export class Fetches {
 
   /** True if view logs serve this route. Warns if they can't and the view is private, since it has no other source. */
   #usesViewLogs(call: FetchCall, route: OpenRoute): boolean {
-    if (route.way === 'client') return false;
+    if (route.mode === 'client') return false;
     const view = viewOf(route)!;
-    const standing = this.#viewLogs!.checkAvailability(call, view, route.way === 'shared only');
-    if (standing !== 'usable' && route.way === 'shared only')
+    const availability = this.#viewLogs!.checkAvailability(call, view, route.mode === 'shared only');
+    if (availability !== 'usable' && route.mode === 'shared only')
       this.#warnings.closed(call, {
-        reason: standing === 'gone' ? 'base_replaced' : 'base_forbidden',
+        reason: availability === 'gone' ? 'base_replaced' : 'base_forbidden',
         view: view.name,
       });
-    return standing === 'usable';
+    return availability === 'usable';
   }
 
   /**
@@ -458,14 +460,14 @@ export class Fetches {
     const known = this.#connections.get(disconnected);
     if (known !== undefined) return known;
     const connection: Connection = {
-      turns: new PartitionTurns(),
+      order: new PartitionOrder(),
       rejectedRanges: new RejectedRanges(),
       gaps: new GapReader(this.#options, this.#warnings),
       sizes: new FetchSizes(),
       filled: new Set(),
       silence: new Silence(),
       lastGate: new LastGate(),
-      pace: new PollPace(),
+      backoff: new PollBackoff(),
       throttle: new Throttle(this.#options),
     };
     this.#connections.set(disconnected, connection);
@@ -507,7 +509,7 @@ function keepAllowedAnswers(answers: readonly (ClientAnswer | ViewAnswer)[], bef
     const route = after.get(asked.topic);
     if (route?.is !== 'open') continue;
     if (!('view' in answer)) {
-      if (route.way !== 'shared only' && route.source === sent.topic)
+      if (route.mode !== 'shared only' && route.source === sent.topic)
         chunks.push({ key, asked, sent, route, fetched, leaderEpoch: undefined, ready: undefined });
     } else if (isStillAllowed(answer, before, after)) {
       chunks.push({ key, asked, sent, route, fetched, leaderEpoch: answer.leaderEpoch, ready: answer.ready });
@@ -519,14 +521,18 @@ function keepAllowedAnswers(answers: readonly (ClientAnswer | ViewAnswer)[], bef
 function isStillAllowed({ asked, view }: ViewPartition, before: Gates, after: Gates): boolean {
   const route = after.get(asked.topic);
   if (route?.is !== 'open') return false;
-  return route.way === (before.get(asked.topic) as OpenRoute).way && viewOf(route)?.base_id === view.base_id;
+  return route.mode === (before.get(asked.topic) as OpenRoute).mode && viewOf(route)?.base_id === view.base_id;
 }
 
-/** A quiet partition has no records, but its offsets too are only for readers that the gate still allows. */
-function keepAllowedQuiet(quiet: readonly QuietPartition[], before: Gates, after: Gates): QuietPartition[] {
+/** An unchanged partition has no records, but its offsets too are only for readers that the gate still allows. */
+function keepAllowedUnchanged(
+  unchanged: readonly UnchangedPartition[],
+  before: Gates,
+  after: Gates,
+): UnchangedPartition[] {
   let topic: string | undefined;
   let isAllowed = false;
-  return quiet.filter(({ partition }) => {
+  return unchanged.filter(({ partition }) => {
     if (partition.asked.topic !== topic) isAllowed = isStillAllowed(partition, before, after);
     topic = partition.asked.topic;
     return isAllowed;
@@ -534,19 +540,19 @@ function keepAllowedQuiet(quiet: readonly QuietPartition[], before: Gates, after
 }
 
 /** Lists every requested partition, because the Java client discards a reply that lacks one. */
-function buildReplyTopics(readOn: ReadOn, { served, quiet, errors }: Outcome, needsOwnEnd: boolean): ReplyTopic[] {
-  const { request } = readOn;
-  const markers = readOn.collectSavedMarkers(served);
-  let [at, quietAt] = [0, 0];
+function buildReplyTopics(loop: FetchLoop, { served, unchanged, errors }: Outcome, needsOwnEnd: boolean): ReplyTopic[] {
+  const { request } = loop;
+  const markers = loop.collectSavedMarkers(served);
+  let [at, unchangedAt] = [0, 0];
   const nextPartition = (): Writable<FetchedPartition> => {
     const asked = request.partitions[at++]!;
-    const isQuiet = quietAt < quiet.length && quiet[quietAt]!.partition.asked === asked;
-    const one: Writable<FetchedPartition> = isQuiet
-      ? quiet[quietAt++]!.offsets
+    const isUnchanged = unchangedAt < unchanged.length && unchanged[unchangedAt]!.partition.asked === asked;
+    const one: Writable<FetchedPartition> = isUnchanged
+      ? unchanged[unchangedAt++]!.offsets
       : (served.get(asked) ?? { index: asked.index, error: errors.get(asked.topic) });
     if (one.records?.length || one.error === KAFKA_ERRORS.topicForbidden) return one;
-    // If an earlier step left a marker, any other error concerns the offset after that marker. Send the marker; the
-    // client gets the error when it fetches from that offset.
+    // If an earlier iteration left a marker, any other error concerns the offset after that marker. Send the marker;
+    // the client gets the error when it fetches from that offset.
     return markers.get(asked) ?? (needsOwnEnd ? { ...one, highWatermark: asked.offset } : one);
   };
   return request.topics.map(({ name, id, partitions }) => ({ name, id, partitions: partitions.map(nextPartition) }));

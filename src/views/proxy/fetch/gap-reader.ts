@@ -1,7 +1,6 @@
 /**
- * Lets one connection skip *gaps*: offset ranges in which this replica has already found no match for the filter
- * (docs/contract/kafka-progress.md "Gaps"). A *jump* is a made-up filter result that rejects everything up to a gap's
- * end, so the client advances as it does after any rejected records (progress.ts).
+ * Lets one connection skip the gaps that this replica has already found for the filter (docs/contract/kafka-progress.md
+ * "Gaps"). After a jump over a gap, the client advances as it does after any rejected records (progress.ts).
  *
  * Invariant: a jump is made only after the broker has answered for the client's own offset and epoch, and after the
  * client's rights and filter were checked. The only error that it replaces is that of an offset below the log's start.
@@ -35,12 +34,13 @@ export interface Chunk extends PartitionToServe {
   readonly ready: ReadyRecords | undefined;
 }
 
-export interface FetchStep {
+export interface FetchIteration {
   readonly call: FetchCall;
   readonly request: FetchRequest;
   readonly startedAtMs: number;
 }
 
+/** A made-up filter result that rejects all records up to the end of a gap. */
 export interface Jump {
   /** The log's offsets, without an error. */
   readonly fetched: FetchedPartition;
@@ -63,100 +63,111 @@ export class GapReader {
   }
 
   /** Records the offsets that the filter rejected after its last match as a gap. */
-  note(step: FetchStep, chunk: Chunk, selection: FilteredSelection, filtered: FilteredRecords): void {
+  note(iteration: FetchIteration, chunk: Chunk, selection: FilteredSelection, filtered: FilteredRecords): void {
     const { lastKept, lastOffset, leaderEpoch: epoch } = filtered;
-    const [filteredPartition, leaderEpoch] = [this.#identifyPartition(step, chunk, selection), leaderEpochOf(chunk)];
+    const [filteredPartition, leaderEpoch] = [
+      this.#identifyPartition(iteration, chunk, selection),
+      leaderEpochOf(chunk),
+    ];
     // Segment files copied from another cluster may have epochs above the current leader's, which can't be verified.
     if (filteredPartition === undefined || (leaderEpoch >= 0 && epoch > leaderEpoch)) return;
     const from = Math.max(Number(chunk.sent.offset), lastKept + 1);
     const hasAborted = chunk.ready ? from < chunk.ready.abortedEnd : chunk.fetched.aborted.length > 0;
-    const abortedIn = hasAborted && step.request.isCommitted ? Math.max(leaderEpoch, epoch) : Infinity;
+    const abortedIn = hasAborted && iteration.request.isCommitted ? Math.max(leaderEpoch, epoch) : Infinity;
     const gap = { from, next: lastOffset + 1, epoch, epochFrom: lastOffset, abortedIn };
     this.#gaps.note(filteredPartition, gap, Number(chunk.fetched.logStart));
   }
 
   /** Returns a jump if a known gap extends past the chunk's records. PERF: otherwise no promise is allocated. */
-  jumpAhead(step: FetchStep, chunk: Chunk, selection: Selection): Promise<Jump | undefined> | undefined {
-    const { isCommitted } = step.request;
+  jumpAhead(iteration: FetchIteration, chunk: Chunk, selection: Selection): Promise<Jump | undefined> | undefined {
+    const { isCommitted } = iteration.request;
     const { sent, fetched, ready } = chunk;
-    const filteredPartition = this.#identifyPartition(step, chunk, selection);
+    const filteredPartition = this.#identifyPartition(iteration, chunk, selection);
     const known = filteredPartition && this.#gaps.at(filteredPartition, isCommitted, Number(sent.offset));
     if (filteredPartition === undefined || known === undefined) return undefined;
     const reach = ready?.reach ?? new FetchedBatches(fetched.records, []).lastOffset + 1;
     if (Math.min(known.next, Number(readableEnd(fetched, isCommitted))) <= reach) return undefined;
     const leaderEpoch = leaderEpochOf(chunk);
-    if (verifiedTopicId(step, chunk) !== undefined && isGapValid({ leaderEpoch, epochEnd: -1 }, known))
-      return Promise.resolve(jumpOver(known, step, fetched, leaderEpoch));
+    if (verifiedTopicId(iteration, chunk) !== undefined && isGapValid({ leaderEpoch, epochEnd: -1 }, known))
+      return Promise.resolve(jumpOver(known, iteration, fetched, leaderEpoch));
     return this.#gaps
       .confirm(filteredPartition, isCommitted, Number(sent.offset))
       .then((found) =>
         found && isOfLeader(chunk, found.log.leaderEpoch)
-          ? jumpOver(found.gap, step, fetched, found.log.leaderEpoch)
+          ? jumpOver(found.gap, iteration, fetched, found.log.leaderEpoch)
           : undefined,
       );
   }
 
   /**
-   * For a chunk that is out of range. Returns a jump if only rejected records were deleted from its offset on, or if the
-   * client's library would answer the error with a reset that Winnow can't undo.
+   * For a chunk that is out of range. Returns a jump if only rejected records were deleted from its offset on, or if
+   * the client's library would answer the error with a reset that Winnow can't undo.
    */
-  async jumpIntoLog(step: FetchStep, chunk: Chunk, selection: Selection): Promise<Jump | undefined> {
+  async jumpIntoLog(iteration: FetchIteration, chunk: Chunk, selection: Selection): Promise<Jump | undefined> {
     const { key, sent } = chunk;
     const filteredPartition =
-      this.#outOfRangeOffsets.get(key) === sent.offset ? undefined : this.#identifyPartition(step, chunk, selection);
+      this.#outOfRangeOffsets.get(key) === sent.offset
+        ? undefined
+        : this.#identifyPartition(iteration, chunk, selection);
     const found =
-      filteredPartition && (await this.#gaps.confirm(filteredPartition, step.request.isCommitted, Number(sent.offset)));
+      filteredPartition &&
+      (await this.#gaps.confirm(filteredPartition, iteration.request.isCommitted, Number(sent.offset)));
     if (found !== undefined && sent.offset < found.log.start && isOfLeader(chunk, found.log.leaderEpoch)) {
       const { start, end, stableEnd, leaderEpoch } = found.log;
       const offsets = { logStart: BigInt(start), highWatermark: BigInt(end), lastStableOffset: BigInt(stableEnd) };
-      const jump = jumpOver(found.gap, step, { ...chunk.fetched, ...offsets, error: KAFKA_ERRORS.none }, leaderEpoch);
+      const jump = jumpOver(
+        found.gap,
+        iteration,
+        { ...chunk.fetched, ...offsets, error: KAFKA_ERRORS.none },
+        leaderEpoch,
+      );
       // The broker hasn't checked the client's last epoch for a diverged log.
       const mayHaveDiverged = sent.lastFetchedEpoch >= 0 && sent.lastFetchedEpoch !== found.gap.epoch;
       if (jump !== undefined && !mayHaveDiverged && jump.filtered.lastOffset + 1 >= start) return jump;
     }
     // After an error from a follower, librdkafka resets at the leader, and so on another connection.
-    const mayBeFollower = step.request.rack !== '' && chunk.leaderEpoch === undefined;
-    const { reportsLoss, retriesAtLeader } = libraryOf(step.call.software);
+    const mayBeFollower = iteration.request.rack !== '' && chunk.leaderEpoch === undefined;
+    const { reportsLoss, retriesAtLeader } = libraryOf(iteration.call.software);
     if (selection.is !== 'everything' && (!reportsLoss || (mayBeFollower && !retriesAtLeader)))
-      return this.#jumpToLogStart(step, chunk, selection);
+      return this.#jumpToLogStart(iteration, chunk, selection);
     this.#outOfRangeOffsets.set(key, sent.offset, 0);
     return undefined;
   }
 
   /** Returns undefined for an offset beyond the log's end. While the log's start is unknown, the client stays put. */
-  async #jumpToLogStart(step: FetchStep, chunk: Chunk, selection: Selection): Promise<Jump | undefined> {
+  async #jumpToLogStart(iteration: FetchIteration, chunk: Chunk, selection: Selection): Promise<Jump | undefined> {
     const { rangesOf, settings } = this.#options;
     const { route, sent } = chunk;
     const from = Number(sent.offset);
     const name = {
       stream: settings.stream,
       topic: viewOf(route)?.topic ?? route.topic,
-      isCommitted: step.request.isCommitted,
+      isCommitted: iteration.request.isCommitted,
     };
     const found = selection.is === 'filtered' ? await rangesOf(name).catch(asRefusal) : undefined;
     const log = found instanceof Refusal ? found : found?.partitions[sent.index];
     const fetched = { ...chunk.fetched, error: KAFKA_ERRORS.none };
     if (log === undefined || log instanceof Refusal) {
-      if (log !== undefined) this.#warnings.problem(step.call, route.reader, route.topic, log.problem);
+      if (log !== undefined) this.#warnings.problem(iteration.call, route.reader, route.topic, log.problem);
       const filtered = { records: NO_BYTES, lastOffset: from - 1, lastKept: -1, leaderEpoch: -1, counts: noCounts() };
       return { fetched, filtered, leaderEpoch: -1 };
     }
     if (from < 0 || from >= log.start) return undefined;
-    this.#warnings.overtaken(step.call, route, { partition_id: sent.index, offset: from, log_start: log.start });
+    this.#warnings.overtaken(iteration.call, route, { partition_id: sent.index, offset: from, log_start: log.start });
     const [logStart, end] = [BigInt(log.start), BigInt(Math.max(log.end, log.start))];
     const gap = { from, next: log.start, epoch: -1, epochFrom: from, abortedIn: Infinity };
     return jumpOver(
       gap,
-      step,
+      iteration,
       { ...fetched, logStart, highWatermark: end, lastStableOffset: end },
       leaderEpochOf(chunk),
     );
   }
 
-  #identifyPartition(step: FetchStep, chunk: Chunk, selection: Selection): FilteredPartition | undefined {
+  #identifyPartition(iteration: FetchIteration, chunk: Chunk, selection: Selection): FilteredPartition | undefined {
     if (selection.is !== 'filtered') return undefined;
     const { topic, entry } = selection.common;
-    const id = verifiedTopicId(step, chunk) ?? this.#gaps.idBefore(topic, step.startedAtMs);
+    const id = verifiedTopicId(iteration, chunk) ?? this.#gaps.idBefore(topic, iteration.startedAtMs);
     return id === undefined ? undefined : { entry, topic, id, partition: chunk.asked.index };
   }
 }
@@ -164,7 +175,7 @@ export class GapReader {
 /** Builds a jump. It ends no later than the client may read, and only at an offset whose leader epoch is known. */
 function jumpOver(
   gap: Readonly<Gap>,
-  { call, request }: FetchStep,
+  { call, request }: FetchIteration,
   fetched: FetchedPartition,
   leaderEpoch: number,
 ): Jump | undefined {
@@ -177,7 +188,7 @@ function jumpOver(
 }
 
 /** The id of the topic that answered, if certain. After a Fetch by name, a view's source topic id is checked anyway. */
-function verifiedTopicId({ call }: FetchStep, { route }: Chunk): string | undefined {
+function verifiedTopicId({ call }: FetchIteration, { route }: Chunk): string | undefined {
   return viewOf(route)?.base_id ?? (call.version >= FETCH_TOPIC_IDS_FROM ? route.source : undefined);
 }
 

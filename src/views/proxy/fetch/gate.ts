@@ -3,7 +3,7 @@
  * before its wait and again after it, and gets only what both checks allow. No other file of the fetch path knows that
  * a view is private.
  *
- * | The topic is     | and the broker says that the reader | Way                                                     |
+ * | The topic is     | and the broker says that the reader | Mode                                                    |
  * |------------------|-------------------------------------|---------------------------------------------------------|
  * | a private view   | may read the view                   | `shared only`, unless it is paused, deleted or unlisted |
  * | a private view   | may not, or doesn't say             | closed, whatever the view's state                       |
@@ -36,7 +36,7 @@ export interface Route extends ReaderOfTopic {
 }
 
 export interface OpenRoute extends Route {
-  readonly way: FetchMode;
+  readonly mode: FetchMode;
 }
 
 export interface ClosedRoute {
@@ -59,15 +59,15 @@ type GateSettings = Pick<KafkaProxySettings, 'private_bases'>;
 export function gate(route: Route | ClosedRoute, right: ReadRight | undefined, settings: GateSettings): FetchRoute {
   if (route.is === 'closed') return route;
   const { is, reader, topic, source } = route;
-  if (reader.is !== 'view') return { is, reader, topic, source, way: 'client' };
+  if (reader.is !== 'view') return { is, reader, topic, source, mode: 'client' };
   const { name: view, state, private: isPrivate } = reader.view;
   if (isPrivate && right !== 'granted')
     return closed({ reason: right === 'no topic' ? 'view_deleted' : 'view_forbidden', view });
   const marked = { view, ...(isPrivate && { private: isPrivate }) };
   if (state !== 'active') return closed({ reason: `view_${state}`, ...marked });
-  if (!isPrivate) return { is, reader, topic, source, way: right === 'granted' ? 'shared or client' : 'client' };
+  if (!isPrivate) return { is, reader, topic, source, mode: right === 'granted' ? 'shared or client' : 'client' };
   if (!isListed(settings.private_bases, topic)) return closed({ reason: 'base_forbidden', ...marked });
-  return { is, reader, topic, source, way: 'shared only' };
+  return { is, reader, topic, source, mode: 'shared only' };
 }
 
 /**
@@ -82,7 +82,7 @@ export function topicToAuthorize(view: StoredView, mayShare: (view: StoredView) 
 export interface Gated {
   readonly routes: Gates;
   /** The ordinary views for which the broker didn't report the reader's rights on the base. */
-  readonly untold: readonly StoredView[];
+  readonly unreported: readonly StoredView[];
 }
 
 /** Asks the broker, on the reader's own connection, for the rights that the routes need. Then checks each route. */
@@ -101,13 +101,13 @@ export async function passGate(
   }
   const rights = guards.size === 0 ? undefined : await call.mayRead([...guards.values()], trustedMs);
   const gated = new Map<string, FetchRoute>();
-  const untold: StoredView[] = [];
+  const unreported: StoredView[] = [];
   for (const [name, route] of routes) {
     const right = guards.has(route) ? rights!.get(guards.get(route)!) : undefined;
     gated.set(name, gate(route, right, settings));
-    if (right === 'untold' && !viewOf(route)!.private) untold.push(viewOf(route)!);
+    if (right === 'unreported' && !viewOf(route)!.private) unreported.push(viewOf(route)!);
   }
-  return { routes: gated, untold };
+  return { routes: gated, unreported };
 }
 
 export function closed(why: Closed): ClosedRoute {

@@ -24,7 +24,7 @@ import type { TimedCall } from './timed-call.js';
 
 /** A partition that may be asked for on the client's connection. `sent` has the broker's name for its topic. */
 export interface ClientPartition extends PartitionToServe {
-  readonly way: Exclude<FetchMode, 'shared only'>;
+  readonly mode: Exclude<FetchMode, 'shared only'>;
 }
 
 export interface ClientAnswer extends PartitionToServe {
@@ -54,7 +54,7 @@ const AT_ONCE = { bytesMin: 0 } as const;
 
 /**
  * Waits until a source has data, or the client's wait is over. `isFirst` is false if the Fetch is being retried, or
- * continues past rejected records (read-on.ts).
+ * continues past rejected records (fetch-loop.ts).
  */
 export async function gather(
   fetching: Fetching,
@@ -63,14 +63,14 @@ export async function gather(
   metrics: Metrics,
   isFirst: boolean,
 ): Promise<Gathered> {
-  const { call, request, turns, sizes, watch, readOn } = fetching;
+  const { call, request, order, sizes, watch, loop } = fetching;
   const { taken, mayWait } =
-    clientPartitions.length === 0 ? { taken: [], mayWait: true } : turns.chooseEntries(clientPartitions);
+    clientPartitions.length === 0 ? { taken: [], mayWait: true } : order.chooseEntries(clientPartitions);
   if (taken.length < clientPartitions.length) {
     const isTaken = new Set(taken);
     for (const { key, asked } of clientPartitions.filter((one) => !isTaken.has(one))) {
       watch.defer(asked);
-      readOn.noteDeferred(key);
+      loop.noteDeferred(key);
     }
   }
   const isWhole = taken.length + (read?.size ?? 0) === request.partitions.length;
@@ -82,9 +82,9 @@ export async function gather(
   if (read === undefined || taken.length > 0) {
     const limits = sizes.chooseBrokerLimits(call, request, taken);
     const sendFetch = async (changes: Partial<FetchRequest>): Promise<FetchReply> => {
-      watch.noteStep('forwarding');
+      watch.notePhase('forwarding');
       const body = await timed.forward(writeFetchRequest({ ...request, ...changes }, call.version));
-      watch.noteStep('fetching');
+      watch.notePhase('fetching');
       return readFetchReply(body, call.version);
     };
     const forward = async (brokerWaitMs: number): Promise<FetchReply> => {
@@ -103,7 +103,7 @@ export async function gather(
     for (const { records } of reply.partitions) metrics.fetches.recordFetched('client', records.length);
     if (clientPartitions.length === 0 && hasUnserved) await timed.idle(waitMs);
   } else {
-    watch.noteStep('fetching');
+    watch.notePhase('fetching');
     await timed.waiting(read.wait(timed.endOf(ownWaitMs)));
   }
   call.disconnected.throwIfAborted();

@@ -1,7 +1,7 @@
 /**
- * Tracks a group's *stops*: the records at which it is stuck because its filter can't evaluate them (faults). It also
- * tracks which faults the group may skip. The catalog stores both, so they survive a restart and reach every replica.
- * What the group waits for and which records it leaves out is known only to this replica.
+ * Tracks the faults at which a group has stopped. It also tracks which faults the group may skip. The catalog stores
+ * both, so they survive a restart and reach every replica. What the group waits for and which records it leaves out is
+ * known only to this replica.
  *
  * Other replicas don't know that a view's reader keeps retrying a record here. So their readers at later offsets can
  * clear that stop from the catalog for about 2 s in each minute.
@@ -15,7 +15,7 @@ import { STOPPED } from '../../../server/status/reader-waits.js';
 import type { PartitionWait } from '../../../api/group-status.js';
 import type { FilteredRecords } from '../passes/filter-request.js';
 import type { FilteringOptions } from '../fetch-options.js';
-import type { SchemaAccessCheck } from '../passes/schema-question.js';
+import type { SchemaLookup } from '../passes/schema-lookup.js';
 
 export interface Stop extends NamedFault {
   readonly offset: number;
@@ -27,11 +27,7 @@ export function stopOf({ fault, damage, lastOffset }: FilteredRecords): Stop | u
   return fault ?? (damage === undefined ? undefined : { offset: lastOffset + 1, reason: 'source_corrupt', damage });
 }
 
-export function schemaWait(
-  partition_id: number,
-  { offset, names }: SchemaAccessCheck,
-  { detail }: Problem,
-): PartitionWait {
+export function schemaWait(partition_id: number, { offset, names }: SchemaLookup, { detail }: Problem): PartitionWait {
   return { partition_id, offset, reason: 'schema_pending', ...schemaMembers(names[0]), detail };
 }
 
@@ -50,7 +46,7 @@ export class GroupStops {
   /**
    * Pending schema lookups, by partition. Only for share groups, which can't reread a record to see if it works now.
    */
-  readonly #schemaLookups = new Map<number, SchemaAccessCheck>();
+  readonly #schemaLookups = new Map<number, SchemaLookup>();
   /** By partition: the stops seen by this replica, which the catalog may lack so far. `#saved` has the catalog's. */
   readonly #met = new Map<number, Stop>();
   #saved = new Map<number, Stop>();
@@ -104,7 +100,7 @@ export class GroupStops {
     else waits.note(this.reader.group, wait);
   }
 
-  noteSchemaLookup(partition: number, lookup: SchemaAccessCheck): void {
+  noteSchemaLookup(partition: number, lookup: SchemaLookup): void {
     this.#schemaLookups.set(partition, lookup);
   }
 
@@ -112,7 +108,7 @@ export class GroupStops {
    * Returns the schema lookup that blocks a partition, and retries it. Any answer of the registry ends a mere wait, but
    * a stop ends only when the schema is found.
    */
-  retrySchemaLookup(partition: number): SchemaAccessCheck | undefined {
+  retrySchemaLookup(partition: number): SchemaLookup | undefined {
     const lookup = this.#schemaLookups.get(partition);
     if (lookup === undefined) return undefined;
     if (lookup.problem === undefined) this.noteWait(partition, undefined);

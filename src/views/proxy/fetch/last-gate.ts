@@ -16,7 +16,7 @@ export class LastGate {
   note(routes: Routes, gates: Gates): void {
     if (gates === this.#last?.gates) return;
     const [route] = gates.values();
-    const isShared = gates.size === 1 && route!.is === 'open' && route!.way !== 'client';
+    const isShared = gates.size === 1 && route!.is === 'open' && route!.mode !== 'client';
     this.#last = isShared ? { view: viewOf(route!)!, routes, gates } : undefined;
   }
 

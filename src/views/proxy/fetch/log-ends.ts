@@ -18,7 +18,7 @@ export interface NamedLog {
 
 interface Lookup {
   isOpen: boolean;
-  answer: TopicRanges | 'no topic' | 'untold' | undefined;
+  answer: TopicRanges | 'no topic' | 'unreported' | undefined;
   answeredAtMs: number;
 }
 
@@ -31,20 +31,25 @@ export class LogEnds {
   }
 
   /**
-   * Returns the first offset that can't be read yet, which is 0 if there is no such log. Returns `untold` if the broker
-   * doesn't say, and undefined until it has given an answer after `sinceMs`.
+   * Returns the first offset that can't be read yet, which is 0 if there is no such log. Returns `unreported` if the
+   * broker doesn't say, and undefined until it has given an answer after `sinceMs`.
    */
-  of({ topic, id }: NamedLog, partition: number, isCommitted: boolean, sinceMs: number): number | 'untold' | undefined {
+  of(
+    { topic, id }: NamedLog,
+    partition: number,
+    isCommitted: boolean,
+    sinceMs: number,
+  ): number | 'unreported' | undefined {
     const key = `${isCommitted} ${topic}`;
     const lookup = this.#lookups.get(key) ?? { isOpen: false, answer: undefined, answeredAtMs: -Infinity };
     this.#lookups.set(key, lookup, 0);
     const ageMs = this.#options.clock.nowMs() - lookup.answeredAtMs;
     if (!lookup.isOpen && ageMs >= LOG_END_REPEAT_MS) void this.#requestOffsets(lookup, topic, isCommitted);
     const answer = lookup.answeredAtMs > sinceMs ? lookup.answer : undefined;
-    if (answer === undefined || answer === 'untold') return answer;
+    if (answer === undefined || answer === 'unreported') return answer;
     if (answer === 'no topic' || (id !== undefined && answer.id !== id)) return 0;
     const range = answer.partitions[partition];
-    return range instanceof Refusal ? 'untold' : (range?.end ?? 0);
+    return range instanceof Refusal ? 'unreported' : (range?.end ?? 0);
   }
 
   async #requestOffsets(lookup: Lookup, topic: string, isCommitted: boolean): Promise<void> {
@@ -53,7 +58,7 @@ export class LogEnds {
     try {
       lookup.answer = await rangesOf({ stream: settings.stream, topic, isCommitted });
     } catch (thrown) {
-      lookup.answer = thrown instanceof Refusal && thrown.code === 'not_found' ? 'no topic' : 'untold';
+      lookup.answer = thrown instanceof Refusal && thrown.code === 'not_found' ? 'no topic' : 'unreported';
       if (!(thrown instanceof Refusal)) onFault(thrown);
     } finally {
       lookup.answeredAtMs = clock.nowMs();

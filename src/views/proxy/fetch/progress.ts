@@ -23,7 +23,7 @@ interface RejectedRange {
   readonly position: bigint;
   readonly next: bigint;
   /** The filter that said so, and the terms of the request. */
-  readonly judge: string;
+  readonly filterKey: string;
   readonly terms: string;
   /** The highest leader epoch that the partition's batches have shown. */
   readonly leaderEpoch: number;
@@ -55,7 +55,7 @@ export class RejectedRanges {
     const batches = new FetchedBatches(records, []);
     // A new leader may have cut the log, and written other records at those offsets.
     const leaderEpoch = Math.max(range.leaderEpoch, batches.bytes.length > 0 ? batches.leaderEpochOf(0) : logEpoch);
-    const holds = selection.is === 'filtered' && filterKeyOf(selection) === range.judge;
+    const holds = selection.is === 'filtered' && filterKeyOf(selection) === range.filterKey;
     // A range of deleted records has no epoch, and no new leader brings those records back.
     if (holds && (leaderEpoch === range.leaderEpoch || range.leaderEpoch < 0)) return true;
     // The epoch is kept, or the client would be sent back each time that it gets here.
@@ -73,7 +73,7 @@ export class RejectedRanges {
     const range = {
       position: filtered.lastKept < 0 ? asked.offset : BigInt(filtered.lastKept + 1),
       next: BigInt(filtered.lastOffset + 1),
-      judge: filterKeyOf(selection),
+      filterKey: filterKeyOf(selection),
       terms: fetchTermsKeyOf(asked, request),
       leaderEpoch: Math.max(filtered.leaderEpoch, logEpoch, this.#rejectedRanges.get(keyOf(asked))?.leaderEpoch ?? -1),
     };

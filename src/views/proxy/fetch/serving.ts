@@ -6,7 +6,7 @@
  *
  * Invariants:
  * - The filter is looked up after the broker has replied. So a record that was written after a change of the filter is
- *   never judged by the old filter, however long the Fetch waited. `catalog.grace` is the one exception.
+ *   never evaluated by the old filter, however long the Fetch waited. `catalog.grace` is the one exception.
  * - Records are served only through a `Selection`, which says whether the reader gets all records or filtered records.
  * - A partition that can't be served is paused: it is left out of requests to the broker for a while. Otherwise the
  *   broker would reply at once with the same records, and the client would spin.
@@ -30,24 +30,24 @@ import { NONE_ABORTED } from '../view-logs/fetch-cache.js';
 import { mayMislead } from '../views/lost-views.js';
 import { compressionFor } from './compression.js';
 import { Departures } from './departures.js';
-import type { Chunk, FetchStep, GapReader, Jump } from './gap-reader.js';
+import type { Chunk, FetchIteration, GapReader, Jump } from './gap-reader.js';
 import type { FetchSizes } from './fetch-sizes.js';
 import type { FetchWatch } from './fetch-watch.js';
 import type { RequestedPartition, FetchedPartition, PartitionToServe } from '../fetch-messages.js';
 import { noteDelivered, noteForbidden, recordsIn } from './audited.js';
-import type { PartitionTurns } from './partition-turns.js';
+import type { PartitionOrder } from './partition-order.js';
 import { markerFor } from '../libraries.js';
 import type { RejectedRanges } from './progress.js';
-import type { ReadOn } from './read-on.js';
+import type { FetchLoop } from './fetch-loop.js';
 import type { OpenRoute } from './gate.js';
 
 /** One Fetch, with the state that its connection keeps between Fetches. */
-export interface Fetching extends FetchStep {
+export interface Fetching extends FetchIteration {
   /** One catalog check, shared by the lookups of routes and filters. Don't call it before the broker has replied. */
   readonly confirmed: Confirmation;
   readonly watch: FetchWatch;
-  readonly readOn: ReadOn;
-  readonly turns: PartitionTurns;
+  readonly loop: FetchLoop;
+  readonly order: PartitionOrder;
   readonly rejectedRanges: RejectedRanges;
   readonly gaps: GapReader;
   readonly sizes: FetchSizes;
@@ -80,9 +80,9 @@ export class FetchServing {
    * offsets. `graced` supplies the views' filters while the catalog is unreachable.
    */
   async serve(fetching: Fetching, answered: readonly Chunk[], graced?: GraceViews): Promise<Served> {
-    const { request, turns, rejectedRanges, gaps, watch } = fetching;
-    watch.noteStep('checking topic');
-    if (answered.some(({ fetched }) => fetched.records.length > 0)) turns.noteRecords();
+    const { request, order, rejectedRanges, gaps, watch } = fetching;
+    watch.notePhase('checking topic');
+    if (answered.some(({ fetched }) => fetched.records.length > 0)) order.noteRecords();
     const served: Served = new Map();
     const chunks: Chunk[] = [];
     // Only answers from a fetch cache have a `leaderEpoch`. The cache fetches by topic id, so unless such an answer is
@@ -104,9 +104,9 @@ export class FetchServing {
       if (hasFailed ? isOutOfRange(chunk) : hasRecords(chunk) || isAhead(chunk)) chunks.push(chunk);
     }
     const routes = chunks.map(({ route }) => route);
-    watch.noteStep('catalog');
+    watch.notePhase('catalog');
     const selections = await this.#selections.ofFetched(routes, fetching.confirmed, graced);
-    watch.noteStep('filtering');
+    watch.notePhase('filtering');
     const filters = await this.#planFilters(fetching, chunks, selections);
     const nowMs = this.#options.clock.nowMs();
     let selected: Selected[] = [];
@@ -114,7 +114,7 @@ export class FetchServing {
       const { asked, sent, route, fetched } = chunk;
       const selection = selections.get(route)!;
       const filter = chunk.ready && filters.get(route);
-      if (!fetching.readOn.confirmFilter(asked, selection)) continue;
+      if (!fetching.loop.confirmFilter(asked, selection)) continue;
       if (isOutOfRange(chunk)) selected.push([chunk, selection]);
       else if (selection.is === 'problem') this.#withhold(fetching, chunk, selection.problem);
       else if (filter !== undefined && 'problem' in filter) this.#withhold(fetching, chunk, filter.problem);
@@ -150,8 +150,8 @@ export class FetchServing {
 
   /** Pauses a partition for `PAUSE_MS`. The pause applies only to this reader's Fetches at `offset`. */
   pause(fetching: Fetching, { key, sent }: PartitionToServe, offset: number | bigint = sent.offset): void {
-    fetching.turns.noteTurn(key);
-    fetching.readOn.noteStopped(key);
+    fetching.order.moveToBack(key);
+    fetching.loop.noteStopped(key);
     const name = readerKeyOf(fetching);
     const pauses = this.#pauses.get(name) ?? new Map<string, number>();
     pauses.set(`${offset} ${key}`, this.#options.clock.nowMs() + PAUSE_MS);
@@ -180,7 +180,7 @@ export class FetchServing {
     for (const { route, fetched, leaderEpoch } of chunks) {
       const isByName = call.version < FETCH_TOPIC_IDS_FROM && leaderEpoch === undefined;
       const isInDoubt = isByName || fetched.error !== KAFKA_ERRORS.none;
-      if (route.reader.is !== 'view' || route.way === 'shared only' || !isInDoubt || replaced.has(route)) continue;
+      if (route.reader.is !== 'view' || route.mode === 'shared only' || !isInDoubt || replaced.has(route)) continue;
       replaced.set(route, await call.isBaseReplaced(route.reader.view));
       if (replaced.get(route)) this.#warnings.closed(call, { reason: 'base_replaced', view: route.reader.view.name });
     }
@@ -211,15 +211,15 @@ export class FetchServing {
     selected: readonly Selected[],
     served: Served,
   ): Promise<Map<OpenRoute, number>> {
-    const { call, request, turns, sizes, watch } = fetching;
+    const { call, request, order, sizes, watch } = fetching;
     const { fetchFilter, metrics, clock, settings } = this.#options;
     const compression = compressionFor(call, settings);
     const weights = selected.reduce((sum, [chunk]) => sum + weightOf(chunk), 0);
-    watch.noteStep('filtered memory');
-    const room = await reserveReplyBytes(fetching, selected);
-    watch.noteStep('filtering');
+    watch.notePhase('filtered memory');
+    const reservedBytes = await reserveReplyBytes(fetching, selected);
+    watch.notePhase('filtering');
     const shareOf = (chunk: Chunk): number =>
-      Math.max(Math.min(Math.floor(room * (weightOf(chunk) / weights)), chunk.asked.bytesMax), 0);
+      Math.max(Math.min(Math.floor(reservedBytes * (weightOf(chunk) / weights)), chunk.asked.bytesMax), 0);
     const filterRequests: FetchFilterRequest[] = [];
     for (const [chunk, selection, jump] of selected) {
       if (selection.is === 'filtered') call.load?.noteFilter(chunk.route, selection.common.entry);
@@ -232,7 +232,7 @@ export class FetchServing {
       filterRequests.length === 0 ? [] : await fetchFilter.filter(filterRequests, call.disconnected)
     ).values();
     const tookMs = clock.nowMs() - startedAtMs;
-    const stepMs = clock.nowMs() - fetching.startedAtMs;
+    const iterationMs = clock.nowMs() - fetching.startedAtMs;
     let bytesServed = 0;
     const delivered = new Map<OpenRoute, number>();
     const count = ({ route }: Chunk, records: number): void =>
@@ -240,8 +240,8 @@ export class FetchServing {
     const add = ({ key, asked }: Chunk, partition: FetchedPartition): boolean => {
       const { length } = partition.records;
       // As with a broker, only the first partition with records may exceed the limits, so that the client advances.
-      if (bytesServed > 0 && length > Math.max(Math.min(asked.bytesMax, room - bytesServed), 0)) return false;
-      turns.noteTurn(key);
+      if (bytesServed > 0 && length > Math.max(Math.min(asked.bytesMax, reservedBytes - bytesServed), 0)) return false;
+      order.moveToBack(key);
       bytesServed += length;
       served.set(asked, partition);
       return true;
@@ -261,14 +261,14 @@ export class FetchServing {
           this.#noteProgress(fetching, chunk, selection, jump.filtered, jump.leaderEpoch);
         continue;
       }
-      const roomLeft = Math.min(asked.bytesMax, room - bytesServed);
+      const bytesLeft = Math.min(asked.bytesMax, reservedBytes - bytesServed);
       const filtered = chunk.ready
-        ? chunk.ready.take(roomLeft, bytesServed === 0 || roomLeft === asked.bytesMax, marker)
+        ? chunk.ready.take(bytesLeft, bytesServed === 0 || bytesLeft === asked.bytesMax, marker)
         : results.next().value!;
       if (filtered === undefined) continue;
       if ('problem' in filtered) this.#withhold(fetching, chunk, filtered.problem);
       else if (add(chunk, withRecords(fetched, filtered.records))) {
-        if (chunk.leaderEpoch === undefined) sizes.note(key, filtered, shareOf(chunk), tookMs, stepMs);
+        if (chunk.leaderEpoch === undefined) sizes.note(key, filtered, shareOf(chunk), tookMs, iterationMs);
         this.#noteProgress(fetching, chunk, selection, filtered, chunk.leaderEpoch);
         this.#noteFilterResult(fetching, chunk, selection, filtered);
         count(chunk, filtered.counts.matched);
@@ -285,11 +285,11 @@ export class FetchServing {
     filtered: FilteredRecords,
     logEpoch: number | undefined,
   ): void {
-    const { call, request, rejectedRanges, readOn } = fetching;
+    const { call, request, rejectedRanges, loop } = fetching;
     const { asked, sent } = chunk;
     const [from, { lastKept, lastOffset }] = [Number(sent.offset), filtered];
     if (markerFor(call, request) === null) rejectedRanges.note(asked, request, selection, filtered, logEpoch);
-    if (lastKept < 0 && lastOffset >= from) readOn.notePassed(asked, selection, filtered);
+    if (lastKept < 0 && lastOffset >= from) loop.notePassed(asked, selection, filtered);
     this.#options.metrics.fetches.recordFiltered(selection.stops?.reader.group, asked.index, filtered);
     call.load?.noteFiltered(chunk.route, filtered);
     selection.stops?.noteProgress(asked.index, lastOffset, from);
@@ -307,7 +307,7 @@ export class FetchServing {
     else if (reader.is === 'view') baseReads.noteClientRead(topic, `view ${reader.view.name}`);
     else if (reader.is === 'group') baseReads.noteClientRead(topic, `group ${reader.group}`);
     gaps.note(fetching, chunk, selection, filtered);
-    const wait = filtered.unanswered && schemaWait(index, filtered.question!, filtered.unanswered);
+    const wait = filtered.unanswered && schemaWait(index, filtered.schemaLookup!, filtered.unanswered);
     stops?.noteServed(filtered);
     if (stops === undefined) this.#warnings.leftOut(call, reader, topic, filtered.counts.leftOut);
     const stop = stopOf(filtered);
@@ -356,7 +356,7 @@ async function reserveReplyBytes({ call, request }: Fetching, selected: readonly
     0,
   );
   const bytes = Math.min(request.bytesMax, bytesAsked, FILTERED_BYTES_MAX);
-  return Math.min(await call.room(bytes), bytes);
+  return Math.min(await call.reserveMemory(bytes), bytes);
 }
 
 /**

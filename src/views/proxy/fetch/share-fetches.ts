@@ -29,7 +29,7 @@ import type { FetchFilterRequest } from '../passes/filter-request.js';
 import type { FetchCall } from '../exchange.js';
 import { problemWait, schemaWait, type Stop, stopOf } from './group-stops.js';
 import type { Warnings } from './warnings.js';
-import type { SchemaAccessCheck } from '../passes/schema-question.js';
+import type { SchemaLookup } from '../passes/schema-lookup.js';
 import type { FilteringOptions } from '../fetch-options.js';
 import type { FilteredSelection, KnownReader, Selection, Selections } from './selections.js';
 import { advertise } from '../replies.js';
@@ -43,7 +43,7 @@ import type {
   FetchedPartitionName,
   ShareRequest,
 } from '../fetch-messages.js';
-import { FRUITLESS_MS } from './poll-pace.js';
+import { NO_PROGRESS_MS } from './poll-backoff.js';
 import { viewWithId } from './routes.js';
 import type { TimedCall } from './timed-call.js';
 
@@ -89,7 +89,7 @@ export class ShareFetches {
     const request = readShareRequest(call.body, version);
     const asked = this.#updateSession(request, call);
     if (asked === undefined) {
-      await timed.idle(FRUITLESS_MS);
+      await timed.idle(NO_PROGRESS_MS);
       return writeShareReply({ error: KAFKA_ERRORS.shareSessionNotFound }, [], version);
     }
     const reading: Reading = { call, reader: { is: 'group', group: request.group ?? '' } };
@@ -104,10 +104,11 @@ export class ShareFetches {
     if (wanted.length === 0 && paused.length > 0) await timed.idle(request.waitMs);
     // The filter may have changed while the broker waited.
     const filled = reply.partitions.filter(({ acquired }) => acquired.length > 0);
-    if (filled.length === 0 && onlyPolls(request)) await timed.idle(FRUITLESS_MS);
+    if (filled.length === 0 && onlyPolls(request)) await timed.idle(NO_PROGRESS_MS);
     const after = await this.#select(reading, 'ofFetched', filled);
     // Reserve the maximum reply memory, because acquired records that are cut from the reply lose a delivery attempt.
-    if ([...after.values()].some(({ selection }) => selection.is === 'filtered')) await call.room(FILTERED_BYTES_MAX);
+    if ([...after.values()].some(({ selection }) => selection.is === 'filtered'))
+      await call.reserveMemory(FILTERED_BYTES_MAX);
     const bytesMax = Math.floor(FILTERED_BYTES_MAX / filled.length);
     const partitions = new Map<string, Answered<AcquiredPartition>>();
     for (const one of paused) {
@@ -257,7 +258,7 @@ export class ShareFetches {
         break;
       }
       const stop = stopOf(filtered);
-      const { question: schemaLookup, unanswered } = filtered;
+      const { schemaLookup, unanswered } = filtered;
       if (stop !== undefined && faults === 0) this.#stop(reading, selection, partition, stop);
       // The first obstacle decides when the partition goes on.
       if (schemaLookup !== undefined && faults === 0) stops?.noteSchemaLookup(partition, schemaLookup);
@@ -285,7 +286,7 @@ export class ShareFetches {
     { call, reader }: Reading,
     { stops, common }: FilteredSelection,
     partition: number,
-    schemaLookup: SchemaAccessCheck,
+    schemaLookup: SchemaLookup,
     problem: Problem,
   ): void {
     const wait = schemaWait(partition, schemaLookup, problem);
@@ -307,7 +308,7 @@ function buildBrokerRequest(
   const acknowledged = request.partitions.filter(({ acknowledgments }) => acknowledgments.length > 0);
   const partitions = new Map([...wanted, ...acknowledged].map((one) => [keyOf(one), one]));
   const dropped = request.epoch === 0 ? request.dropped : [...request.dropped, ...paused];
-  const waitMs = onlyPolls(request) ? Math.max(request.waitMs, FRUITLESS_MS) : request.waitMs;
+  const waitMs = onlyPolls(request) ? Math.max(request.waitMs, NO_PROGRESS_MS) : request.waitMs;
   return writeShareRequest({ ...request, waitMs }, [...partitions.values()], dropped, version);
 }
 

@@ -6,7 +6,7 @@
  */
 import { RIGHTS_TRUSTED_MS, SILENT_RIGHTS_TRUSTED_MS } from '../limits.js';
 import type { FetchedPartition } from '../fetch-messages.js';
-import type { QuietPartition } from '../view-logs/view-read.js';
+import type { UnchangedPartition } from '../view-logs/view-read.js';
 
 export class Silence {
   /** The last reply's offsets, if no partition had news. Compared by identity: any change makes a new object. */
@@ -19,20 +19,21 @@ export class Silence {
   }
 
   /**
-   * Resets the timer, unless all `count` partitions of the reply are in `quiet`, with the same offsets as last time.
+   * Resets the timer, unless all `count` partitions of the reply are in `unchanged`, with the same offsets as last
+   * time.
    */
-  compare(quiet: readonly QuietPartition[], count: number): void {
-    if (quiet.length < count || quiet.some(({ offsets }, at) => offsets !== this.#offsets[at]))
+  compare(unchanged: readonly UnchangedPartition[], count: number): void {
+    if (unchanged.length < count || unchanged.some(({ offsets }, at) => offsets !== this.#offsets[at]))
       this.#sinceMs = Infinity;
   }
 
   /**
    * Takes the partitions without news that the reader may read (gate.ts). Starts the timer if those are all `count`.
    */
-  noteAllowed(quiet: readonly QuietPartition[], count: number, nowMs: number): void {
-    this.compare(quiet, count);
-    if (quiet.length < count || this.#sinceMs < Infinity) return;
-    this.#offsets = quiet.map(({ offsets }) => offsets);
+  noteAllowed(unchanged: readonly UnchangedPartition[], count: number, nowMs: number): void {
+    this.compare(unchanged, count);
+    if (unchanged.length < count || this.#sinceMs < Infinity) return;
+    this.#offsets = unchanged.map(({ offsets }) => offsets);
     this.#sinceMs = nowMs;
   }
 }

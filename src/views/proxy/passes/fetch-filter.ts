@@ -1,17 +1,13 @@
 /**
- * Filters fetches for the Kafka proxy.
- *
- * - A *run* (`filter-run.ts`) is the work on one partition of one fetch. It takes one or more passes.
- * - A *pass* is a worker's walk over a run's batches. That run is its *owner*. The filters of other readers may go
- *   along as *sharers*, who then need no pass of their own (`shared-passes.ts`).
- * - A *turn* (`turns.ts`) is the use of a worker for one task, which holds the passes of one fetch.
+ * Filters the batches of a Fetch on the workers. Each partition gets a `FilterRun`, which needs one or more passes. A
+ * run owns such a pass, or takes the results of another reader's pass (`shared-passes.ts`).
  *
  * Invariants:
  * - A fetch uses one worker at a time.
  * - The partitions of a fetch travel in one task, and take turns to come first in it.
- * - No worker and no turn is held while a run waits for the schema registry.
+ * - No worker is held while a run waits for the schema registry.
  * - A request gets a worker's problem only after it has failed in a task of its own.
- * - A turn releases its passes even if something throws. A run waits for another run's pass only until its own
+ * - A task releases its passes even if something throws. A run waits for another run's pass only until its own
  *   deadline.
  */
 import { INTERNAL_FAULT, type Problem, Refusal } from '../../../core/error-codes.js';
@@ -32,15 +28,15 @@ import { FilterRun } from './filter-run.js';
 import type { PassResults } from './pass-results.js';
 import { type PlannedFilter, PlannedFilters } from './planned-filters.js';
 import { ResultMemory } from './result-memory.js';
-import { SchemaAccessChecks } from './schema-questions.js';
+import { SchemaLookups } from './schema-lookups.js';
 import { type PlannedPass, SharedPasses } from './shared-passes.js';
 import { SizeStops } from './size-stops.js';
 import { ProgramsByTopic } from './topic-programs.js';
-import { type TurnOptions, Turns } from './turns.js';
+import { type SchedulerOptions, TaskScheduler } from './task-scheduler.js';
 import { ViewPasses } from './view-passes.js';
 import { WorkerLosses } from './worker-losses.js';
 
-export interface FetchFilterOptions extends TurnOptions, Pick<Registry, 'fetched'> {
+export interface FetchFilterOptions extends SchedulerOptions, Pick<Registry, 'fetched'> {
   /** The memory for results that wait for their readers. */
   readonly keptBytesMax: number;
   /** Called with unexpected exceptions, which are bugs in Winnow. */
@@ -61,22 +57,22 @@ export class FetchFilter implements FiltersFetches {
   private readonly options: FetchFilterOptions;
   private readonly filters: PlannedFilters;
   private readonly sharing: SharedPasses;
-  private readonly questions: SchemaAccessChecks;
+  private readonly schemaLookups: SchemaLookups;
   private readonly losses = new WorkerLosses();
   private readonly stops = new SizeStops();
-  private readonly turns: Turns;
+  private readonly scheduler: TaskScheduler;
 
   constructor(options: FetchFilterOptions) {
     const { clock, fetched, keptBytesMax } = options;
     this.options = options;
     this.filters = new PlannedFilters(fetched);
     this.memory = new ResultMemory(keptBytesMax, clock);
-    this.turns = new Turns(options);
+    this.scheduler = new TaskScheduler(options);
     const programs = new ProgramsByTopic();
-    const room = Math.min(SHARED_PASS_BYTES_MAX, keptBytesMax * SHARED_PASS_SHARE);
-    this.sharing = new SharedPasses(programs, this.memory, clock, room);
-    this.viewPasses = new ViewPasses(this.turns, programs, clock, room);
-    this.questions = new SchemaAccessChecks(clock);
+    const resultBytesMax = Math.min(SHARED_PASS_BYTES_MAX, keptBytesMax * SHARED_PASS_SHARE);
+    this.sharing = new SharedPasses(programs, this.memory, clock, resultBytesMax);
+    this.viewPasses = new ViewPasses(this.scheduler, programs, clock, resultBytesMax);
+    this.schemaLookups = new SchemaLookups(clock);
   }
 
   find(entry: ResolvedEntry): PlannedFilter | undefined {
@@ -107,7 +103,7 @@ export class FetchFilter implements FiltersFetches {
     }
     const unfinished = new Set(runs.filter((run) => run instanceof FilterRun));
     for (const run of unfinished) {
-      run.setCaution(this.costly.cautionAt(run.place));
+      run.setProbe(this.costly.probeAt(run.position));
       this.losses.apply(run, this.options.clock.nowMs());
       this.stops.apply(run);
     }
@@ -122,11 +118,11 @@ export class FetchFilter implements FiltersFetches {
 
   private resultOf(run: FilterRun): FilterResult {
     const result = run.result();
-    const question = this.questions.leftBy(run);
-    return 'problem' in result || question === undefined ? result : { ...result, question };
+    const schemaLookup = this.schemaLookups.leftBy(run);
+    return 'problem' in result || schemaLookup === undefined ? result : { ...result, schemaLookup };
   }
 
-  /** Goes on until `unfinished` is empty. Throws a `Refusal` if it gets no turn. */
+  /** Goes on until `unfinished` is empty. Throws a `Refusal` if it gets no worker. */
   private async finishRuns(unfinished: Set<FilterRun>, endsAtMs: number, disconnected: AbortSignal): Promise<void> {
     while (unfinished.size > 0) {
       const { owners, awaited } = this.nextWork(unfinished, endsAtMs);
@@ -134,11 +130,11 @@ export class FetchFilter implements FiltersFetches {
         await this.waitFor(awaited, endsAtMs);
         continue;
       }
-      await this.turns.take(`filter ${owners[0]!.filter.serial}`, disconnected, () => {
-        let endTurn!: () => void;
-        const ended = new Promise<void>((resolve) => (endTurn = resolve));
-        // Other fetches may have done the work during the wait for the turn.
-        return this.runOwners(this.nextWork(unfinished, endsAtMs).owners, unfinished, ended).finally(endTurn);
+      await this.scheduler.take(`filter ${owners[0]!.filter.serial}`, disconnected, () => {
+        let endTask!: () => void;
+        const ended = new Promise<void>((resolve) => (endTask = resolve));
+        // Other fetches may have done the work during the wait for a worker.
+        return this.runOwners(this.nextWork(unfinished, endsAtMs).owners, unfinished, ended).finally(endTask);
       });
     }
   }
@@ -186,11 +182,11 @@ export class FetchFilter implements FiltersFetches {
         const isSharing = passes.size > 0 && this.sharing.share(run) !== undefined;
         if (!isSharing && run.isRunning) passes.set(this.sharing.own(run, ended), run);
       }
-      const reply = await this.turns.run([...passes.keys()]);
+      const reply = await this.scheduler.run([...passes.keys()]);
       for (const [index, [pass, owner]] of [...passes].entries()) {
         const answer = 'ok' in reply ? reply.ok.passes[index] : reply;
         if (reply.paused && answer === undefined) pass.program.noteCompiling(this.options.clock.nowMs());
-        // The turn was over before this pass.
+        // The task's time was up before this pass.
         if (answer === undefined) continue;
         if ('problem' in answer) this.takeFailure(pass, owner, answer.problem, 'ok' in reply ? undefined : passes.size);
         else this.takeResult(owner, this.sharing.finish(pass, answer), answer.end);
@@ -210,7 +206,7 @@ export class FetchFilter implements FiltersFetches {
     if (end?.wanted === undefined || !owner.isRunning) return;
     // Only a worker that knows of a registry wants schemas.
     const met = owner.met ?? this.options.fetched!.metIn(owner.request.topic);
-    owner.waitFor(this.questions.ask(owner, end.wanted, met), (thrown) => this.problemOf(thrown));
+    owner.waitFor(this.schemaLookups.ask(owner, end.wanted, met), (thrown) => this.problemOf(thrown));
   }
 
   /**
@@ -219,8 +215,8 @@ export class FetchFilter implements FiltersFetches {
    */
   private takeFailure(pass: PlannedPass, owner: FilterRun, problem: Problem, passCount: number | undefined): void {
     this.sharing.fail(pass);
-    const isGivenUp = this.costly.noteFailure(owner.place, pass.job.owner?.caution);
-    owner.setCaution(this.costly.cautionAt(owner.place));
+    const isGivenUp = this.costly.noteFailure(owner.position, pass.job.owner?.probe);
+    owner.setProbe(this.costly.probeAt(owner.position));
     if (isGivenUp || pass.filters.length > 1 || (passCount ?? 1) > 1) return;
     if (passCount === undefined) owner.filter.hasFailed = true;
     else this.losses.note(owner, problem, this.options.clock.nowMs());
@@ -241,7 +237,7 @@ function forOneTask(all: readonly FilterRun[]): FilterRun[] {
   for (const run of all) {
     if (run.isAlone || taken.length === FETCH_FILTER_JOBS_MAX) break;
     taken.push(run);
-    bytes += run.unjudged.bytesLeft;
+    bytes += run.pending.bytesLeft;
     if (bytes >= FETCH_TASK_BYTES) break;
   }
   return taken;

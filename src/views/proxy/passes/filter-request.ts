@@ -7,7 +7,7 @@ import type { CostlyRecords } from './costly-records.js';
 import type { PlannedFilter } from './planned-filters.js';
 import type { FilterCounts } from './ready-batches.js';
 import type { ResultMemory } from './result-memory.js';
-import type { SchemaAccessCheck } from './schema-question.js';
+import type { SchemaLookup } from './schema-lookup.js';
 import type { ViewPasses } from './view-passes.js';
 
 /** The fetched records of one partition, to be filtered for one reader. */
@@ -18,9 +18,9 @@ export interface FetchFilterRequest {
   readonly entry: ResolvedEntry;
   /** As the broker sent them, so the last batch may be cut. They must not change until `filter` settles. */
   readonly records: Uint8Array;
-  /** The first offset to judge. */
+  /** The first offset to evaluate. */
   readonly from: number;
-  /** For ShareFetch: only these offsets are judged, and no control batch is added. The ranges ascend. */
+  /** For ShareFetch: only these offsets are evaluated, and no control batch is added. The ranges ascend. */
   readonly acquired?: readonly OffsetRange[] | undefined;
   /** For `read_committed`: the broker's list of aborted transactions. Their records are left out. */
   readonly aborted?: readonly AbortedFrom[] | undefined;
@@ -36,7 +36,7 @@ export interface FetchFilterRequest {
 export interface FilteredRecords extends Omit<FetchPassEnd, 'wanted'> {
   /** Whole batches. The caller owns them. */
   readonly records: Uint8Array;
-  /** Every wanted offset up to this one was judged or has no record. It is `from − 1` if there was no progress. */
+  /** Every wanted offset up to this one was evaluated or has no record. It is `from − 1` if there was no progress. */
   readonly lastOffset: number;
   /**
    * The offset of the last record in `records`, and the leader epoch of the last batch that was read. Either can be −1.
@@ -47,10 +47,10 @@ export interface FilteredRecords extends Omit<FetchPassEnd, 'wanted'> {
   /** Why the schema registry hasn't said what the next record's schema is. */
   readonly unanswered?: Problem;
   /** Present with `unanswered`, and with a `fault` that the registry can fix by getting the schema. */
-  readonly question?: SchemaAccessCheck;
+  readonly schemaLookup?: SchemaLookup;
 }
 
-/** A problem means that nothing was judged: the filter can't run, no worker had time, or the client is gone. */
+/** A problem means that nothing was evaluated: the filter can't run, no worker had time, or the client is gone. */
 export type FilterResult = FilteredRecords | { readonly problem: Problem };
 
 /** The runtime has one, as `runtime.fetchFilter`. */

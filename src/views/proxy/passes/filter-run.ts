@@ -1,17 +1,17 @@
 /**
- * A *run* filters one partition of one Fetch. It collects the results of *passes* (a worker's walks over the batches),
- * its own or other readers', and builds the partition's reply. Its states:
+ * Filters one partition of one Fetch. A run collects the results of passes, its own or other readers', and builds the
+ * partition's reply. Its states:
  *
  *      ┌─ the answer ─┐
  *      ▼              │
  *   running ─────► asking ───► unanswered   the schema registry is down or slow
- *      ├─────────────────────► done         no batches or no room are left
+ *      ├─────────────────────► done         no batches are left, or the reply is full
  *      ├─────────────────────► stopped      the next record is a fault
  *      ├─────────────────────► damaged      the next bytes can't be read
  *      └─────────────────────► failed       no worker had time, or its filter can't run; from `asking` too
  *
- * For example, a run over offsets 40 to 59 meets a new schema at 45, asks the registry, and continues. If 52 is a fault
- * (can't be evaluated), the run stops with the matches up to 51. At its deadline, a Fetch takes what a run has so far.
+ * For example, a run over offsets 40 to 59 meets a new schema at 45, asks the registry, and continues. If 52 is a
+ * fault, the run stops with the matches up to 51. At its deadline, a Fetch takes what a run has so far.
  */
 import { FetchedBatches, type Marker, PROGRESS_BATCH_BYTES } from '../../../connectors/kafka/client/fetched-batches.js';
 import type { Problem } from '../../../core/error-codes.js';
@@ -22,9 +22,9 @@ import type { FilterPosition } from './costly-records.js';
 import type { PlannedFilter } from './planned-filters.js';
 import type { FilterResult, FetchFilterRequest } from './filter-request.js';
 import type { PassResults } from './pass-results.js';
-import { type Judged, noCounts } from './ready-batches.js';
-import type { SchemaAccessCheck } from './schema-question.js';
-import { Unjudged } from './unjudged.js';
+import { type EvaluatedRange, noCounts } from './ready-batches.js';
+import type { SchemaLookup } from './schema-lookup.js';
+import { PendingBatches } from './pending-batches.js';
 
 export type RunState =
   | { readonly is: 'running' }
@@ -43,14 +43,14 @@ export class FilterRun {
   readonly request: FetchFilterRequest;
   readonly filter: PlannedFilter;
   /** The fetched batches, and how far this run has filtered them. */
-  readonly unjudged: Unjudged;
+  readonly pending: PendingBatches;
   #state = RUNNING;
   #isAlone = false;
-  #caution: CostlyRecordProbe | undefined;
-  #question: SchemaAccessCheck | undefined;
-  #room: number;
+  #probe: CostlyRecordProbe | undefined;
+  #schemaLookup: SchemaLookup | undefined;
+  #bytesLeftInReply: number;
   #lastKept = -1;
-  #last: Judged | undefined;
+  #last: EvaluatedRange | undefined;
   readonly #parts: Uint8Array[] = [];
   /** The memory that the parts lie in. */
   readonly #heldResults: PassResults[] = [];
@@ -60,9 +60,9 @@ export class FilterRun {
     const { records, aborted = [], from } = request;
     this.request = request;
     this.filter = filter;
-    this.#room = request.bytesMax - (this.#marker === null ? 0 : PROGRESS_BATCH_BYTES);
+    this.#bytesLeftInReply = request.bytesMax - (this.#marker === null ? 0 : PROGRESS_BATCH_BYTES);
     const shared = records.buffer instanceof SharedArrayBuffer ? records : new Uint8Array(sharedCopyOf(records));
-    this.unjudged = new Unjudged(new FetchedBatches(shared, aborted), from);
+    this.pending = new PendingBatches(new FetchedBatches(shared, aborted), from);
     this.#checkBatches();
   }
 
@@ -74,23 +74,23 @@ export class FilterRun {
     return this.#state.is === 'running';
   }
 
-  /** The next offset to judge. */
+  /** The next offset to evaluate. */
   get next(): number {
-    return this.unjudged.next;
+    return this.pending.next;
   }
 
   get isAlone(): boolean {
     return this.#isAlone;
   }
 
-  /** Its last question to the schema registry. */
-  get question(): SchemaAccessCheck | undefined {
-    return this.#question;
+  /** Its last lookup in the schema registry. */
+  get schemaLookup(): SchemaLookup | undefined {
+    return this.#schemaLookup;
   }
 
   /** What the schema registry has told it. */
   get met(): MetSchemas | undefined {
-    return this.#question?.met;
+    return this.#schemaLookup?.met;
   }
 
   /** Equal for the runs of one filter on one partition. */
@@ -99,9 +99,9 @@ export class FilterRun {
     return `${this.filter.alone.scanKey} ${partition} ${stream} ${topic}`;
   }
 
-  get place(): FilterPosition {
-    const { filter, request, unjudged } = this;
-    return { filter, topic: request.topic, partition: request.partition, unjudged };
+  get position(): FilterPosition {
+    const { filter, request, pending } = this;
+    return { filter, topic: request.topic, partition: request.partition, pending };
   }
 
   get hasMoved(): boolean {
@@ -118,15 +118,21 @@ export class FilterRun {
 
   /** Returns the limits and skips for this run's next pass. */
   terms(lastOffset: number): OwnerTerms {
-    const { batches } = this.unjudged;
+    const { batches } = this.pending;
     const skips = this.request.skips?.filter((offset) => offset >= this.next && offset <= batches.lastOffset) ?? [];
-    return { lastOffset, skips, ownerBytesMax: this.#room, isFirst: this.#parts.length === 0, caution: this.#caution };
+    return {
+      lastOffset,
+      skips,
+      ownerBytesMax: this.#bytesLeftInReply,
+      isFirst: this.#parts.length === 0,
+      probe: this.#probe,
+    };
   }
 
   /** Takes the result of its own pass. If that wants schemas, the run stays running until `waitFor` is called. */
   take(results: PassResults, end: FetchPassEnd | null): void {
-    const judged = results.of(0).take(this.next, Infinity, Infinity, this.#counts);
-    if (judged !== undefined) this.#append(judged, results, this.unjudged.at);
+    const evaluated = results.of(0).take(this.next, Infinity, Infinity, this.#counts);
+    if (evaluated !== undefined) this.#append(evaluated, results, this.pending.at);
     this.#state = stateAfter(end);
     this.#checkBatches();
   }
@@ -136,25 +142,25 @@ export class FilterRun {
    * read. The broker must have sent them to this reader too, byte for byte.
    */
   takeShared(results: PassResults, index: number, batches: FetchedBatches): boolean {
-    const same = this.unjudged.sameAs(batches);
+    const same = this.pending.sameAs(batches);
     const ready = results.of(index);
-    const judged = ready.take(this.next, same.lastOffset, this.#room, this.#counts);
-    if (judged === undefined) {
+    const evaluated = ready.take(this.next, same.lastOffset, this.#bytesLeftInReply, this.#counts);
+    if (evaluated === undefined) {
       // This reader's batches end inside a merged result batch. Its next Fetch can take that whole, without a pass.
-      if (this.hasMoved && ready.nextEnd(this.next) > this.unjudged.batches.lastOffset) this.#state = DONE;
+      if (this.hasMoved && ready.nextEnd(this.next) > this.pending.batches.lastOffset) this.#state = DONE;
       return false;
     }
-    this.#append(judged, results, same.shift);
+    this.#append(evaluated, results, same.shift);
     this.#checkBatches();
     return true;
   }
 
   /** Goes on with the registry's answer once that is there, or ends without one. */
-  waitFor(asked: Promise<SchemaAccessCheck>, problemOf: (thrown: unknown) => Problem): void {
+  waitFor(asked: Promise<SchemaLookup>, problemOf: (thrown: unknown) => Problem): void {
     const over = asked.then(
-      (question) => {
-        const { problem } = question;
-        this.#question = question;
+      (schemaLookup) => {
+        const { problem } = schemaLookup;
+        this.#schemaLookup = schemaLookup;
         this.#state = problem === undefined ? RUNNING : { is: 'unanswered', problem };
       },
       (thrown: unknown) => this.fail(problemOf(thrown)),
@@ -167,10 +173,13 @@ export class FilterRun {
     this.#isAlone = true;
   }
 
-  /** With a `CostlyRecordProbe`, the worker reports which record it is at (`costly-records.ts`), and the run shares no task. */
-  setCaution(caution: CostlyRecordProbe | undefined): void {
-    this.#caution = caution;
-    this.#isAlone ||= caution !== undefined;
+  /**
+   * With a `CostlyRecordProbe`, the worker reports which record it is at (`costly-records.ts`), and the run shares no
+   * task.
+   */
+  setProbe(probe: CostlyRecordProbe | undefined): void {
+    this.#probe = probe;
+    this.#isAlone ||= probe !== undefined;
   }
 
   /** Ends before its next record, which is known to be this fault. */
@@ -178,7 +187,7 @@ export class FilterRun {
     this.#state = { is: 'stopped', fault };
   }
 
-  /** What was judged before is still returned, and the next fetch meets the problem again. */
+  /** What was evaluated before is still returned, and the next fetch meets the problem again. */
   fail(problem: Problem): void {
     this.#state = { is: 'failed', problem };
   }
@@ -188,7 +197,7 @@ export class FilterRun {
     const [state, last, lastKept, marker] = [this.#state, this.#last, this.#lastKept, this.#marker];
     if (state.is === 'failed' && !this.hasMoved) return { problem: state.problem };
     if (last !== undefined && lastKept < last.lastOffset && marker !== null)
-      this.#parts.push(last.marks.markerAfter(last, marker));
+      this.#parts.push(last.checkpoints.markerAfter(last, marker));
     const records = Buffer.concat(this.#parts);
     for (const results of this.#heldResults) results.release();
     return {
@@ -209,20 +218,20 @@ export class FilterRun {
   }
 
   /** `passAt` is where the batches of the pass begin among its own. */
-  #append(judged: Judged, results: PassResults, passAt: number): void {
-    this.#last = judged;
-    this.unjudged.pass(judged.lastOffset, passAt + judged.fetchedAt);
-    if (judged.bytes.length === 0) return;
+  #append(evaluated: EvaluatedRange, results: PassResults, passAt: number): void {
+    this.#last = evaluated;
+    this.pending.pass(evaluated.lastOffset, passAt + evaluated.fetchedAt);
+    if (evaluated.bytes.length === 0) return;
     results.hold();
     this.#heldResults.push(results);
-    this.#parts.push(judged.bytes);
-    this.#room -= judged.bytes.length;
-    this.#lastKept = judged.lastKept;
+    this.#parts.push(evaluated.bytes);
+    this.#bytesLeftInReply -= evaluated.bytes.length;
+    this.#lastKept = evaluated.lastKept;
   }
 
   /** Ends the run at a damaged batch or after the last one. A wrong length wins over any state: no worker sees it. */
   #checkBatches(): void {
-    const { damage, bytesLeft } = this.unjudged;
+    const { damage, bytesLeft } = this.pending;
     if (damage !== 'length' && !this.isRunning) return;
     if (damage !== undefined) this.#state = { is: 'damaged', damage };
     else if (bytesLeft === 0) this.#state = DONE;

@@ -1,4 +1,4 @@
-/** State of `SharedPasses`. A *pass* is a worker's walk over fetched batches. A *sharer* is a reader that reuses it. */
+/** The state of `SharedPasses`: the passes that it keeps, and their sharers. */
 import type { FetchedBatches } from '../../../connectors/kafka/client/fetched-batches.js';
 import type { PassResults } from './pass-results.js';
 import type { PlannedFilter } from './planned-filters.js';
@@ -74,7 +74,7 @@ export type Reader = number | PlannedFilter;
 export type Sharers = Map<Reader, Sharer>;
 
 export interface Pass extends KeptResult {
-  /** The offsets that it is to judge, or has judged. */
+  /** The offsets that it is to evaluate, or has evaluated. */
   readonly from: number;
   lastOffset: number;
   readonly sharers: Set<Sharer>;

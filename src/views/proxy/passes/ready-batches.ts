@@ -1,32 +1,32 @@
 /**
- * One filter's output from one *pass*, a worker's walk over fetched batches. A *mark* records the pass's progress at
- * the end of a fetched batch. A *step* is a mark of one filter, where it has output or has ended. A reader may take any
- * part of the output that begins and ends at a mark.
+ * One filter's output from one pass. A reader may take any part of it that begins and ends at a checkpoint, and splits
+ * no section.
  *
- * For example, a pass reads the batches 0–4, 5–9 and 10–14, and the filter keeps 7. There are marks at 4, 9 and 14, and
- * the filter has steps at 9 and 14. A reader at 5 gets the batch with 7, and a reader at 6 needs a pass of its own.
- * If the filter also keeps 12, and joins it with 7, the mark at 9 is inside a step, and of no use to its readers.
+ * For example, a pass reads the batches 0–4, 5–9 and 10–14, and the filter keeps 7. There are checkpoints at 4, 9 and
+ * 14, and the filter has sections that end at 9 and 14. A reader at 5 gets the batch with 7, and a reader at 6 needs a
+ * pass of its own. If the filter also keeps 12, and joins it with 7, the checkpoint at 9 is inside a section, and of no
+ * use to its readers.
  */
 import { REASON_NAMES } from '../../../core/record/verdict.js';
 import { type Marker, progressBatch } from '../../../connectors/kafka/client/fetched-batches.js';
 import { NO_BYTES } from '../../../connectors/kafka/protocol/fields.js';
 import {
-  MARK_CELLS,
-  MARK_EXAMINED,
-  MARK_FETCHED_AT,
-  MARK_LAST_OFFSET,
-  MARK_LEADER_EPOCH,
-  MARK_STORED_BYTES,
-  MARK_TIMESTAMP,
-  MARK_UNVALIDATED,
-  STEP_BYTES_END,
-  STEP_CELLS,
-  STEP_DROPPED,
-  STEP_FROM,
-  STEP_LAST_KEPT,
-  STEP_LEFT_OUT_END,
-  STEP_MATCHED,
-  STEP_UNEVALUATED,
+  CHECKPOINT_CELLS,
+  CHECKPOINT_EXAMINED,
+  CHECKPOINT_FETCHED_AT,
+  CHECKPOINT_LAST_OFFSET,
+  CHECKPOINT_LEADER_EPOCH,
+  CHECKPOINT_STORED_BYTES,
+  CHECKPOINT_TIMESTAMP,
+  CHECKPOINT_UNVALIDATED,
+  SECTION_BYTES_END,
+  SECTION_CELLS,
+  SECTION_DROPPED,
+  SECTION_FROM,
+  SECTION_LAST_KEPT,
+  SECTION_LEFT_OUT_END,
+  SECTION_MATCHED,
+  SECTION_UNEVALUATED,
 } from '../../tasks/fetch/fetch-task.js';
 import type { FilterResults } from '../../tasks/fetch/pass-reply.js';
 import type { LeftOut } from '../../../api/page.js';
@@ -53,7 +53,7 @@ export function noCounts(): FilterCounts {
 }
 
 /** One filter's result for some offsets. */
-export interface Judged {
+export interface EvaluatedRange {
   readonly bytes: Uint8Array;
   readonly lastOffset: number;
   /** The offset of the last record in `bytes`, or −1. */
@@ -62,20 +62,20 @@ export interface Judged {
   readonly fetchedAt: number;
   readonly leaderEpoch: number;
   readonly timestamp: number;
-  readonly marks: PassMarks;
+  readonly checkpoints: PassCheckpoints;
 }
 
 /** Stands for the start of the pass, where all counts are 0. */
 const START = -1;
 
-const EMPTY_STEP = Array.from({ length: STEP_CELLS }, (_, cell): number => (cell === STEP_LAST_KEPT ? -1 : 0));
+const EMPTY_SECTION = Array.from({ length: SECTION_CELLS }, (_, cell): number => (cell === SECTION_LAST_KEPT ? -1 : 0));
 const NO_PAIRS: readonly number[] = [];
 
 const CELL_BYTES = Float64Array.BYTES_PER_ELEMENT;
 
-/** The marks of one pass, which all its filters share. */
-export class PassMarks {
-  /** The first offset that the pass judged. */
+/** The checkpoints of one pass, which all its filters share. */
+export class PassCheckpoints {
+  /** The first offset that the pass evaluated. */
   readonly from: number;
   readonly cells: ArrayLike<number>;
   #holders = 0;
@@ -87,7 +87,9 @@ export class PassMarks {
     this.cells = cells;
   }
 
-  /** Charges the marks to `memory` once, however many cached ranges use them. If evicted, those ranges go next. */
+  /**
+   * Charges the checkpoints to `memory` once, however many cached ranges use them. If evicted, those ranges go next.
+   */
   hold(memory: ResultMemory, keptAtMs: number): void {
     if (this.#holders++ > 0) return;
     this.#kept = { bytes: CELL_BYTES * this.cells.length, keptAtMs, drop: () => void memory.remove(this.#kept!) };
@@ -98,20 +100,22 @@ export class PassMarks {
     if (--this.#holders === 0) this.#kept!.drop();
   }
 
-  /** Returns the position in `cells` of the last mark at or before `offset`, or `START`. */
+  /** Returns the position in `cells` of the last checkpoint at or before `offset`, or `START`. */
   upTo(offset: number): number {
     const { cells } = this;
     let low = 0;
-    for (let high = cells.length / MARK_CELLS; low < high;) {
+    for (let high = cells.length / CHECKPOINT_CELLS; low < high;) {
       const middle = (low + high) >>> 1;
-      if (cells[middle * MARK_CELLS + MARK_LAST_OFFSET]! <= offset) low = middle + 1;
+      if (cells[middle * CHECKPOINT_CELLS + CHECKPOINT_LAST_OFFSET]! <= offset) low = middle + 1;
       else high = middle;
     }
-    return low === 0 ? START : (low - 1) * MARK_CELLS;
+    return low === 0 ? START : (low - 1) * CHECKPOINT_CELLS;
   }
 
-  /** Returns the control batch that moves a reader past `judged`. PERF: the readers of all views need the same one. */
-  markerAfter({ lastOffset: offset, leaderEpoch, timestamp }: Judged, kind: Marker): Uint8Array {
+  /**
+   * Returns the control batch that moves a reader past `evaluated`. PERF: the readers of all views need the same one.
+   */
+  markerAfter({ lastOffset: offset, leaderEpoch, timestamp }: EvaluatedRange, kind: Marker): Uint8Array {
     if (this.#last?.offset !== offset || this.#last.kind !== kind)
       this.#last = { kind, offset, batch: progressBatch(kind, offset, leaderEpoch, timestamp) };
     return this.#last.batch;
@@ -120,110 +124,118 @@ export class PassMarks {
 
 export class ReadyBatches implements FilterResults {
   readonly bytes: Uint8Array;
-  readonly steps: ArrayLike<number>;
+  readonly sections: ArrayLike<number>;
   readonly leftOut: readonly number[];
-  readonly marks: PassMarks;
+  readonly checkpoints: PassCheckpoints;
 
-  constructor(marks: PassMarks, { bytes, steps, leftOut }: FilterResults) {
-    this.marks = marks;
+  constructor(checkpoints: PassCheckpoints, { bytes, sections, leftOut }: FilterResults) {
+    this.checkpoints = checkpoints;
     this.bytes = bytes;
-    this.steps = steps;
+    this.sections = sections;
     this.leftOut = leftOut;
   }
 
-  /** Returns the result of any filter that has rejected all records of a pass. The pass must have a mark. */
-  static rejecting(marks: PassMarks): ReadyBatches {
-    const { cells } = marks;
-    const steps = EMPTY_STEP.slice();
-    for (let cell = 0; cell < MARK_CELLS; cell++) steps[cell] = cells[cells.length - MARK_CELLS + cell]!;
-    steps[STEP_FROM] = steps[MARK_LAST_OFFSET]!;
-    return new ReadyBatches(marks, { bytes: NO_BYTES, steps, leftOut: NO_PAIRS });
+  /** Returns the result of any filter that has rejected all records of a pass. The pass must have a checkpoint. */
+  static rejecting(checkpoints: PassCheckpoints): ReadyBatches {
+    const { cells } = checkpoints;
+    const sections = EMPTY_SECTION.slice();
+    for (let cell = 0; cell < CHECKPOINT_CELLS; cell++) sections[cell] = cells[cells.length - CHECKPOINT_CELLS + cell]!;
+    sections[SECTION_FROM] = sections[CHECKPOINT_LAST_OFFSET]!;
+    return new ReadyBatches(checkpoints, { bytes: NO_BYTES, sections, leftOut: NO_PAIRS });
   }
 
-  /** The last offset that the filter has judged. */
+  /** The last offset that the filter has evaluated. */
   get lastOffset(): number {
-    return this.#lastOffsetAt(this.steps, this.steps.length === 0 ? START : this.steps.length - STEP_CELLS);
+    return this.#lastOffsetAt(this.sections, this.sections.length === 0 ? START : this.sections.length - SECTION_CELLS);
   }
 
-  /** The memory that it keeps in use. The marks aren't part of it, because all filters share them. */
+  /** The memory that it keeps in use. The checkpoints aren't part of it, because all filters share them. */
   get memoryBytes(): number {
-    return this.bytes.length + CELL_BYTES * (this.steps.length + this.leftOut.length);
+    return this.bytes.length + CELL_BYTES * (this.sections.length + this.leftOut.length);
   }
 
   /**
-   * Returns the result from `from` on, as far as it fits `room` and doesn't pass `lastMax`, and adds it to `counts`.
-   * Returns undefined if that is nothing, or if `from` is in the middle of a batch.
+   * Returns the result from `from` on, as far as it fits `bytesMax` and doesn't pass `lastMax`, and adds it to
+   * `counts`. Returns undefined if that is nothing, or if `from` is in the middle of a batch.
    */
-  take(from: number, lastMax: number, room: number, counts: FilterCounts): Judged | undefined {
-    const { steps, marks } = this;
-    let step = this.#stepAt(from);
-    if (step === steps.length || steps[step + STEP_FROM]! < from) return undefined;
-    const before = step === 0 ? START : step - STEP_CELLS;
-    const startsAtStep = this.#lastOffsetAt(steps, before) === from - 1;
-    const startCells = startsAtStep ? steps : marks.cells;
-    const start = startsAtStep ? before : marks.upTo(from - 1);
+  take(from: number, lastMax: number, bytesMax: number, counts: FilterCounts): EvaluatedRange | undefined {
+    const { sections, checkpoints } = this;
+    let section = this.#sectionAt(from);
+    if (section === sections.length || sections[section + SECTION_FROM]! < from) return undefined;
+    const before = section === 0 ? START : section - SECTION_CELLS;
+    const startsAtSection = this.#lastOffsetAt(sections, before) === from - 1;
+    const startCells = startsAtSection ? sections : checkpoints.cells;
+    const start = startsAtSection ? before : checkpoints.upTo(from - 1);
     if (this.#lastOffsetAt(startCells, start) !== from - 1) return undefined;
-    const bytesStart = cellAt(steps, before, STEP_BYTES_END);
-    const bytesEndMax = bytesStart + Math.max(room, 0);
+    const bytesStart = cellAt(sections, before, SECTION_BYTES_END);
+    const bytesEndMax = bytesStart + Math.max(bytesMax, 0);
     let last = before;
-    for (; step < steps.length; step += STEP_CELLS) {
-      if (steps[step + MARK_LAST_OFFSET]! > lastMax || steps[step + STEP_BYTES_END]! > bytesEndMax) break;
-      last = step;
+    for (; section < sections.length; section += SECTION_CELLS) {
+      if (sections[section + CHECKPOINT_LAST_OFFSET]! > lastMax || sections[section + SECTION_BYTES_END]! > bytesEndMax)
+        break;
+      last = section;
     }
-    // The filter rejected all batches between its last step and the one that can't be taken.
-    const mark = step < steps.length ? marks.upTo(Math.min(lastMax, steps[step + STEP_FROM]! - 1)) : START;
-    const endsAtMark = this.#lastOffsetAt(marks.cells, mark) > this.#lastOffsetAt(steps, last);
-    const endCells = endsAtMark ? marks.cells : steps;
-    const end = endsAtMark ? mark : last;
+    // The filter rejected all batches between its last section and the one that can't be taken.
+    const checkpoint =
+      section < sections.length ? checkpoints.upTo(Math.min(lastMax, sections[section + SECTION_FROM]! - 1)) : START;
+    const endsAtCheckpoint = this.#lastOffsetAt(checkpoints.cells, checkpoint) > this.#lastOffsetAt(sections, last);
+    const endCells = endsAtCheckpoint ? checkpoints.cells : sections;
+    const end = endsAtCheckpoint ? checkpoint : last;
     const lastOffset = this.#lastOffsetAt(endCells, end);
     if (lastOffset < from) return undefined;
-    counts.examined += cellAt(endCells, end, MARK_EXAMINED) - cellAt(startCells, start, MARK_EXAMINED);
-    counts.unvalidated += cellAt(endCells, end, MARK_UNVALIDATED) - cellAt(startCells, start, MARK_UNVALIDATED);
-    counts.bytesExamined += cellAt(endCells, end, MARK_STORED_BYTES) - cellAt(startCells, start, MARK_STORED_BYTES);
-    this.#countSteps(before, last, counts);
-    const bytesEnd = cellAt(steps, last, STEP_BYTES_END);
+    counts.examined += cellAt(endCells, end, CHECKPOINT_EXAMINED) - cellAt(startCells, start, CHECKPOINT_EXAMINED);
+    counts.unvalidated +=
+      cellAt(endCells, end, CHECKPOINT_UNVALIDATED) - cellAt(startCells, start, CHECKPOINT_UNVALIDATED);
+    counts.bytesExamined +=
+      cellAt(endCells, end, CHECKPOINT_STORED_BYTES) - cellAt(startCells, start, CHECKPOINT_STORED_BYTES);
+    this.#countSections(before, last, counts);
+    const bytesEnd = cellAt(sections, last, SECTION_BYTES_END);
     return {
       bytes: bytesEnd - bytesStart === this.bytes.length ? this.bytes : this.bytes.subarray(bytesStart, bytesEnd),
       lastOffset,
-      lastKept: bytesEnd === bytesStart ? -1 : steps[last + STEP_LAST_KEPT]!,
-      fetchedAt: endCells[end + MARK_FETCHED_AT]!,
-      leaderEpoch: endCells[end + MARK_LEADER_EPOCH]!,
-      timestamp: endCells[end + MARK_TIMESTAMP]!,
-      marks,
+      lastKept: bytesEnd === bytesStart ? -1 : sections[last + SECTION_LAST_KEPT]!,
+      fetchedAt: endCells[end + CHECKPOINT_FETCHED_AT]!,
+      leaderEpoch: endCells[end + CHECKPOINT_LEADER_EPOCH]!,
+      timestamp: endCells[end + CHECKPOINT_TIMESTAMP]!,
+      checkpoints,
     };
   }
 
   /**
-   * Returns the first offset from `offset` on at which a reader's part can end. The filter must have judged `offset`.
+   * Returns the first offset from `offset` on at which a reader's part can end. The filter must have evaluated
+   * `offset`.
    */
   nextEnd(offset: number): number {
-    const { steps, marks } = this;
-    const step = this.#stepAt(offset);
-    const before = marks.upTo(offset - 1);
-    const marked = marks.cells[(before === START ? 0 : before + MARK_CELLS) + MARK_LAST_OFFSET] ?? Infinity;
-    return marked < steps[step + STEP_FROM]! ? marked : steps[step + MARK_LAST_OFFSET]!;
+    const { sections, checkpoints } = this;
+    const section = this.#sectionAt(offset);
+    const before = checkpoints.upTo(offset - 1);
+    const checkpointOffset =
+      checkpoints.cells[(before === START ? 0 : before + CHECKPOINT_CELLS) + CHECKPOINT_LAST_OFFSET] ?? Infinity;
+    return checkpointOffset < sections[section + SECTION_FROM]!
+      ? checkpointOffset
+      : sections[section + CHECKPOINT_LAST_OFFSET]!;
   }
 
-  /** Returns the first step that doesn't end before `offset`. */
-  #stepAt(offset: number): number {
-    const { steps } = this;
-    let step = 0;
-    while (step < steps.length && steps[step + MARK_LAST_OFFSET]! < offset) step += STEP_CELLS;
-    return step;
+  /** Returns the first section that doesn't end before `offset`. */
+  #sectionAt(offset: number): number {
+    const { sections } = this;
+    let section = 0;
+    while (section < sections.length && sections[section + CHECKPOINT_LAST_OFFSET]! < offset) section += SECTION_CELLS;
+    return section;
   }
 
   #lastOffsetAt(cells: ArrayLike<number>, at: number): number {
-    return at === START ? this.marks.from - 1 : cells[at + MARK_LAST_OFFSET]!;
+    return at === START ? this.checkpoints.from - 1 : cells[at + CHECKPOINT_LAST_OFFSET]!;
   }
 
-  /** Adds what the steps after `before` and up to `last` have kept and left out. */
-  #countSteps(before: number, last: number, counts: FilterCounts): void {
-    const { steps, leftOut } = this;
-    counts.matched += cellAt(steps, last, STEP_MATCHED) - cellAt(steps, before, STEP_MATCHED);
-    counts.unevaluated += cellAt(steps, last, STEP_UNEVALUATED) - cellAt(steps, before, STEP_UNEVALUATED);
-    counts.dropped += cellAt(steps, last, STEP_DROPPED) - cellAt(steps, before, STEP_DROPPED);
-    const pairsEnd = cellAt(steps, last, STEP_LEFT_OUT_END);
-    for (let at = cellAt(steps, before, STEP_LEFT_OUT_END); at < pairsEnd; at += 2) {
+  /** Adds what the sections after `before` and up to `last` have kept and left out. */
+  #countSections(before: number, last: number, counts: FilterCounts): void {
+    const { sections, leftOut } = this;
+    counts.matched += cellAt(sections, last, SECTION_MATCHED) - cellAt(sections, before, SECTION_MATCHED);
+    counts.unevaluated += cellAt(sections, last, SECTION_UNEVALUATED) - cellAt(sections, before, SECTION_UNEVALUATED);
+    counts.dropped += cellAt(sections, last, SECTION_DROPPED) - cellAt(sections, before, SECTION_DROPPED);
+    const pairsEnd = cellAt(sections, last, SECTION_LEFT_OUT_END);
+    for (let at = cellAt(sections, before, SECTION_LEFT_OUT_END); at < pairsEnd; at += 2) {
       const reason = REASON_NAMES[leftOut[at]!]!;
       counts.leftOut[reason] = (counts.leftOut[reason] ?? 0) + leftOut[at + 1]!;
     }

@@ -49,7 +49,7 @@ export class ResultMemory {
   }
 
   /** True while `untilTaken` would wait. */
-  get needsRest(): boolean {
+  get hasBackpressure(): boolean {
     return !this.#isStalled && this.#isCrowded;
   }
 

@@ -1,8 +1,8 @@
 /**
  * Lets readers that have fetched the same batches over their own connections share one pass.
  *
- * A *pass* is a worker's walk over fetched batches. It starts as soon as one reader, its *owner*, needs it. It also
- * runs the filters of *sharers*: readers that are expected to fetch the same offsets. Their results are cached here.
+ * A pass starts as soon as its owner needs it. It also runs the filters of the readers that are expected to fetch the
+ * same offsets. Their results are cached here.
  *
  * Invariants:
  * - A result belongs to a filter's definition. A reader whose filter has changed leaves all its passes.
@@ -25,7 +25,7 @@ import type { FetchFilterRequest } from './filter-request.js';
 import type { FilterRun } from './filter-run.js';
 import { PassResults } from './pass-results.js';
 import type { PlannedFilter } from './planned-filters.js';
-import type { Unjudged } from './unjudged.js';
+import type { PendingBatches } from './pending-batches.js';
 import { Sharer, type Sharers, type Pass, type Reader } from './pass.js';
 import type { ResultMemory } from './result-memory.js';
 import type { ProgramPass, ProgramsByTopic, TopicPrograms } from './topic-programs.js';
@@ -36,7 +36,7 @@ export interface PlannedPass extends ProgramPass {
   readonly job: FetchJob;
   readonly programs: TopicPrograms;
   /** Sharers must compare their batches with these. */
-  readonly unjudged: Unjudged;
+  readonly pending: PendingBatches;
 }
 
 export class SharedPasses {
@@ -44,16 +44,16 @@ export class SharedPasses {
   private readonly memory: ResultMemory;
   private readonly clock: Clock;
   /** A pass ends once its sharers' results have this many bytes. */
-  private readonly room: number;
+  private readonly resultBytesMax: number;
   private readonly partitions = new RecentlyUsed<Sharers>(SHARED_PARTITIONS_MAX, Infinity);
   /** Oldest first. */
   private readonly kept = new Set<Pass>();
 
-  constructor(programs: ProgramsByTopic, memory: ResultMemory, clock: Clock, room: number) {
+  constructor(programs: ProgramsByTopic, memory: ResultMemory, clock: Clock, resultBytesMax: number) {
     this.programs = programs;
     this.memory = memory;
     this.clock = clock;
-    this.room = room;
+    this.resultBytesMax = resultBytesMax;
   }
 
   /** Gives the run its cached results, and records its offset. Returns a running pass that will bring more, if any. */
@@ -74,16 +74,16 @@ export class SharedPasses {
 
   /** Plans the next pass of a run that hasn't ended. The caller must call `release` before `ended` resolves. */
   own(run: FilterRun, ended: Promise<void>): PlannedPass {
-    const { request, unjudged, filter } = run;
+    const { request, pending, filter } = run;
     const sharers = this.sharersOf(request);
     const owner = run.terms(sharers.get(readerOf(run))?.aloneUntil(run.next) ?? Infinity);
     // With skips or acquired ranges, even the same filter would keep other records.
     const isSpecial = run.isAlone || run.hasDenials || request.acquired !== undefined || owner.skips.length > 0;
-    // Every turn would copy a huge batch again.
-    const isHuge = unjudged.batches.endOf(unjudged.at) - unjudged.at > SHARED_LAG_BYTES_MAX;
-    const expected = isSpecial || isHuge ? [] : this.expected(sharers, unjudged, readerOf(run));
+    // Every task would copy a huge batch again.
+    const isHuge = pending.batches.endOf(pending.at) - pending.at > SHARED_LAG_BYTES_MAX;
+    const expected = isSpecial || isHuge ? [] : this.expected(sharers, pending, readerOf(run));
     const { stream, topic, partition, compression, acquired } = request;
-    const { batches, at, next: from } = unjudged;
+    const { batches, at, next: from } = pending;
     const programs = this.programs.of(stream, topic);
     const pass = this.newPass(from, batches.lastOffset, ended);
     const { program: shared, filters } = this.join(pass, filter, expected, programs);
@@ -93,7 +93,7 @@ export class SharedPasses {
       spec: program.spec,
       filters: numbers,
       owner,
-      sharersBytesMax: this.room,
+      cachedBytesMax: this.resultBytesMax,
       answers: run.met?.answers,
       topic,
       partition,
@@ -103,18 +103,18 @@ export class SharedPasses {
       aborted: batches.aborted,
       compression,
     };
-    return { pass, job, filters, program: shared, programs, unjudged };
+    return { pass, job, filters, program: shared, programs, pending };
   }
 
   /** Takes a worker's answer to a pass, before its owner takes it. Release the results when that is done. */
-  finish({ pass, filters, program, programs, unjudged }: PlannedPass, reply: FetchPassReply): PassResults {
+  finish({ pass, filters, program, programs, pending }: PlannedPass, reply: FetchPassReply): PassResults {
     const results = new PassResults(reply, pass.from);
     const { end } = results;
     results.hold();
     programs.notePass({ program, filters }, reply.slow, this.clock.nowMs());
     if (pass.sharers.size === 0 || end === undefined) return results;
     pass.lastOffset = end.lastOffset;
-    pass.batches = unjudged.batches.copy(unjudged.at, unjudged.batches.endOf(unjudged.at + end.fetchedAt));
+    pass.batches = pending.batches.copy(pending.at, pending.batches.endOf(pending.at + end.fetchedAt));
     pass.keptAtMs = this.clock.nowMs();
     this.kept.add(pass);
     this.memory.add(pass);
@@ -195,7 +195,7 @@ export class SharedPasses {
   }
 
   /** Returns the readers that will probably ask for these batches, and that no other pass serves. */
-  private expected(sharers: Sharers, { batches, bytesLeft, next: from }: Unjudged, owner: Reader): Sharer[] {
+  private expected(sharers: Sharers, { batches, bytesLeft, next: from }: PendingBatches, owner: Reader): Sharer[] {
     const nowMs = this.clock.nowMs();
     const lagBytes = Math.min(Math.max(2 * batches.bytes.length, SHARED_LAG_BYTES_MAX), this.memory.bytesMax / 2);
     const bytesPerOffset = bytesLeft / (batches.lastOffset + 1 - from);

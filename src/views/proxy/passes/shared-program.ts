@@ -1,8 +1,8 @@
 /**
  * Filters that are compiled into one program, so that they can share a pass. `topic-programs.ts` decides which.
  *
- * Workers relink the program only when a *pass* (a walk over fetched batches) needs a filter that the program lacks. So
- * a filter that skips a pass, or is removed, costs nothing.
+ * Workers relink the program only when a pass needs a filter that the program lacks. So a filter that skips a pass, or
+ * is removed, costs nothing.
  */
 import {
   PROGRAM_COOLDOWN_FILTERS_MIN,
@@ -19,24 +19,24 @@ interface Compiled {
 }
 
 export class SharedProgram {
-  /** Set if the filters are on trial: isolated as new, slow or failed. They stay isolated at least until this time. */
-  readonly trialUntilMs: number | undefined;
+  /** Set if the filters are in quarantine. They stay there at least until this time. */
+  readonly quarantinedUntilMs: number | undefined;
   readonly #members = new Set<PlannedFilter>();
   /** By schema: how many members name it. The program has it only once. */
   readonly #schemaUses = new Map<number, number>();
   #bytes = 0;
   #compiled: Compiled | undefined;
 
-  constructor(trialUntilMs?: number) {
-    this.trialUntilMs = trialUntilMs;
+  constructor(quarantinedUntilMs?: number) {
+    this.quarantinedUntilMs = quarantinedUntilMs;
   }
 
   get members(): ReadonlySet<PlannedFilter> {
     return this.#members;
   }
 
-  get isTrial(): boolean {
-    return this.trialUntilMs !== undefined;
+  get isQuarantine(): boolean {
+    return this.quarantinedUntilMs !== undefined;
   }
 
   /** True if filters may be added: the program isn't full, or in its cooldown after a compilation. */

@@ -27,13 +27,13 @@ export class SizeStops {
    * Stops a filter run that starts at such a record, unless the request skips that offset or doesn't read its batch.
    */
   apply(run: FilterRun): void {
-    const { request, unjudged } = run;
+    const { request, pending } = run;
     if (this.#faults.size === 0 || !run.isRunning || request.acquired !== undefined) return;
     const fault = this.#faults.get(keyOf(run));
-    if (fault && !request.skips?.includes(fault.offset) && unjudged.batches.hasRecords(unjudged.at)) run.stop(fault);
+    if (fault && !request.skips?.includes(fault.offset) && pending.batches.hasRecords(pending.at)) run.stop(fault);
   }
 }
 
-function keyOf({ key, next, unjudged: { batches, at } }: FilterRun): string {
+function keyOf({ key, next, pending: { batches, at } }: FilterRun): string {
   return `${next} ${batches.checksumOf(at)} ${key}`;
 }

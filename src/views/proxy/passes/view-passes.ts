@@ -1,7 +1,6 @@
 /**
- * Runs the *passes* (a worker's walks over fetched batches) that fill *view logs*, the caches of each view's matches.
- * Such a pass serves no particular reader, so it knows nothing of skips, limits or the schema registry. A filter that
- * meets anything unusual, such as an unknown schema, just stops at that record.
+ * Runs the passes that fill view logs. Such a pass serves no particular reader, so it knows nothing of skips, limits or
+ * the schema registry. A filter that meets anything unusual, such as an unknown schema, just stops at that record.
  */
 import { setMaxListeners } from 'node:events';
 import type { Clock } from '../../../core/clock.js';
@@ -10,9 +9,9 @@ import type { FetchedBatches } from '../../../connectors/kafka/client/fetched-ba
 import type { Compression } from '../../tasks/fetch/fetch-task.js';
 import { readViewReply, type ViewJob, type ViewPassReply } from '../../tasks/fetch/view-task.js';
 import { discard } from '../discard.js';
-import { PassMarks, ReadyBatches } from './ready-batches.js';
+import { PassCheckpoints, ReadyBatches } from './ready-batches.js';
 import type { ProgramPass, ProgramsByTopic, TopicPrograms } from './topic-programs.js';
-import { LIVE_SHARD, SHARD, type PlannedJob, type Turns } from './turns.js';
+import { LIVE_SHARD, SHARD, type PlannedJob, type TaskScheduler } from './task-scheduler.js';
 
 export interface ViewPass extends ProgramPass {
   readonly programs: TopicPrograms;
@@ -20,11 +19,11 @@ export interface ViewPass extends ProgramPass {
   readonly partition: number;
   readonly compression: Compression;
   readonly batches: FetchedBatches;
-  /** The first offset to judge, and the position of its batch. */
+  /** The first offset to evaluate, and the position of its batch. */
   readonly from: number;
   readonly at: number;
   /** See `PassJob`. */
-  readonly cuts: readonly number[];
+  readonly boundaries: readonly number[];
 }
 
 export type PassOutcome =
@@ -33,7 +32,7 @@ export type PassOutcome =
    * have rejected every record have none, and share `rejected`.
    */
   | {
-      readonly is: 'judged';
+      readonly is: 'evaluated';
       readonly results: readonly (ReadyBatches | undefined)[];
       readonly rejected: ReadyBatches;
       readonly lastOffset: number;
@@ -53,17 +52,17 @@ setMaxListeners(0, NOBODY_LEAVES);
 export class ViewPasses {
   readonly programs: ProgramsByTopic;
   readonly workers: number;
-  readonly #turns: Turns;
+  readonly #scheduler: TaskScheduler;
   readonly #clock: Clock;
-  readonly #room: number;
+  readonly #resultBytesMax: number;
 
-  /** A task ends once its results have `room` bytes. */
-  constructor(turns: Turns, programs: ProgramsByTopic, clock: Clock, room: number) {
+  /** A task ends once its results have `resultBytesMax` bytes. */
+  constructor(scheduler: TaskScheduler, programs: ProgramsByTopic, clock: Clock, resultBytesMax: number) {
     this.programs = programs;
-    this.workers = turns.workers;
-    this.#turns = turns;
+    this.workers = scheduler.workers;
+    this.#scheduler = scheduler;
     this.#clock = clock;
-    this.#room = room;
+    this.#resultBytesMax = resultBytesMax;
   }
 
   /**
@@ -72,10 +71,10 @@ export class ViewPasses {
    */
   async run(isLive: boolean, plan: () => readonly ViewPass[]): Promise<PassOutcome[]> {
     try {
-      return await this.#turns.take(isLive ? LIVE_SHARD : SHARD, NOBODY_LEAVES, async () => {
+      return await this.#scheduler.take(isLive ? LIVE_SHARD : SHARD, NOBODY_LEAVES, async () => {
         const passes = plan();
         if (passes.length === 0) return [];
-        const reply = await this.#turns.runViews(this.#jobsOf(passes), this.#room);
+        const reply = await this.#scheduler.runViews(this.#jobsOf(passes), this.#resultBytesMax);
         if ('problem' in reply) return this.#loseTask(passes);
         const replies = readViewReply(reply.ok);
         discard(reply.ok.small);
@@ -94,7 +93,7 @@ export class ViewPasses {
     const jobs: PlannedJob<ViewJob>[] = [];
     let before: ViewPass | undefined;
     for (const pass of passes) {
-      const { topic, partition, compression, batches, from, at, cuts } = pass;
+      const { topic, partition, compression, batches, from, at, boundaries } = pass;
       if (before === undefined || !haveSameTerms(before, pass)) {
         const { program, numbers } = pass.program.programFor(pass.filters, this.#clock.nowMs());
         const { scanKey, spec } = program;
@@ -105,7 +104,7 @@ export class ViewPasses {
       }
       const { aborted } = batches;
       const part = { partition, records: at === 0 ? batches.bytes : batches.bytes.subarray(at), from };
-      jobs.at(-1)!.job.parts.push(aborted.length + cuts.length === 0 ? part : { ...part, aborted, cuts });
+      jobs.at(-1)!.job.parts.push(aborted.length + boundaries.length === 0 ? part : { ...part, aborted, boundaries });
       before = pass;
     }
     return jobs;
@@ -139,11 +138,11 @@ function outcomeOf(pass: ViewPass, reply: ViewPassReply | undefined, nowMs: numb
     return filters.length === 1 ? FAILED : UNDONE;
   }
   programs.notePass(pass, reply.slow, nowMs);
-  if (reply.marks.length === 0) return FAILED;
-  const marks = new PassMarks(from, reply.marks);
-  const rejected = ReadyBatches.rejecting(marks);
-  const results = reply.results.map((result) => result && new ReadyBatches(marks, result));
+  if (reply.checkpoints.length === 0) return FAILED;
+  const checkpoints = new PassCheckpoints(from, reply.checkpoints);
+  const rejected = ReadyBatches.rejecting(checkpoints);
+  const results = reply.results.map((result) => result && new ReadyBatches(checkpoints, result));
   // A pass that ended for good, but before its last batch, has met damage, or all its filters have stopped.
   const lastOffset = reply.hasEnded ? Math.max(rejected.lastOffset, batches.lastOffset) : rejected.lastOffset;
-  return { is: 'judged', results, rejected, lastOffset };
+  return { is: 'evaluated', results, rejected, lastOffset };
 }

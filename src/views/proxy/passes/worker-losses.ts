@@ -1,8 +1,8 @@
 /**
  * Remembers on which partition and offset a filter lost its worker thread, by a crash or a timeout.
  *
- * A consumer fetches that offset again at once, so one bad record could cost a worker for every fetch. The first
- * retry runs in a task of its own. If that loses a worker too, the filter rests on that partition: its fetches fail
+ * A consumer fetches that offset again at once, so one bad record could cost a worker for every fetch. The first retry
+ * runs in a task of its own. If that loses a worker too, the filter backs off on that partition: its fetches fail
  * without a worker, for a time that doubles with each loss.
  */
 import type { Problem } from '../../../core/error-codes.js';
@@ -18,7 +18,7 @@ interface Loss {
   readonly offset: number;
   readonly problem: Problem;
   readonly atMs: number;
-  readonly restMs: number;
+  readonly backoffMs: number;
 }
 
 export class WorkerLosses {
@@ -26,11 +26,11 @@ export class WorkerLosses {
 
   note(run: FilterRun, problem: Problem, nowMs: number): void {
     const before = this.lossAt(run);
-    const restMs =
+    const backoffMs =
       before === undefined
         ? 0
-        : Math.min(Math.max(2 * before.restMs, FETCH_FILTER_BACKOFF_MS_MIN), FETCH_FILTER_BACKOFF_MS_MAX);
-    this.losses.set(run.key, { offset: run.next, problem, atMs: nowMs, restMs }, 0);
+        : Math.min(Math.max(2 * before.backoffMs, FETCH_FILTER_BACKOFF_MS_MIN), FETCH_FILTER_BACKOFF_MS_MAX);
+    this.losses.set(run.key, { offset: run.next, problem, atMs: nowMs, backoffMs }, 0);
   }
 
   /** A run that starts where a worker was lost gets a task of its own. During the backoff it fails at once. */
@@ -38,7 +38,7 @@ export class WorkerLosses {
     const loss = this.lossAt(run);
     if (loss === undefined) return;
     run.goAlone();
-    if (nowMs < loss.atMs + loss.restMs) run.fail(loss.problem);
+    if (nowMs < loss.atMs + loss.backoffMs) run.fail(loss.problem);
   }
 
   private lossAt(run: FilterRun): Loss | undefined {

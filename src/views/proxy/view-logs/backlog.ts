@@ -26,7 +26,7 @@ import {
   LEAD_FETCHES_MAX,
   FETCHED_RANGES_AHEAD,
 } from './limits.js';
-import type { Landed, LogFetcher, WantedCache } from './log-fetch.js';
+import type { FetchResult, LogFetcher, WantedCache } from './log-fetch.js';
 
 interface Behind {
   readonly base: Base;
@@ -38,12 +38,12 @@ interface Behind {
 }
 
 /** Where one reader lacks batches. */
-interface Gap {
+interface MissingRange {
   readonly reader: CacheReader;
   readonly from: number;
 }
 
-interface Turn extends WantedCache {
+interface BacklogEntry extends WantedCache {
   /** The readers at that offset. The turn is the first one's, and the others go along. */
   readonly readers: readonly CacheReader[];
 }
@@ -86,13 +86,13 @@ export class Backlog {
       const bytesMax = Math.min(await brokerClient.allowance(), this.#fetcher.bytesMax);
       await this.#memory.reserve(bytesMax);
       const wanted = this.#takeMissing();
-      const landed = wanted.length === 0 ? undefined : await this.#fetcher.fetch(wanted, this.#kind, false, bytesMax);
+      const result = wanted.length === 0 ? undefined : await this.#fetcher.fetch(wanted, this.#kind, false, bytesMax);
       this.#memory.unreserve(bytesMax);
-      if (landed === undefined) continue;
-      this.#charge(wanted, landed, bytesMax);
-      if (landed.fetchedRanges.size === 0) await pause(EMPTY_PAUSE_MS);
+      if (result === undefined) continue;
+      this.#charge(wanted, result, bytesMax);
+      if (result.fetchedRanges.size === 0) await pause(EMPTY_PAUSE_MS);
       const before = filtered;
-      filtered = this.#filter(wanted, landed, before);
+      filtered = this.#filter(wanted, result, before);
       await before;
     }
     this.#isRunning = false;
@@ -100,7 +100,7 @@ export class Backlog {
 
   async #filter(
     wanted: readonly WantedCache[],
-    { block, fetchedRanges }: Landed,
+    { block, fetchedRanges }: FetchResult,
     before?: Promise<void>,
   ): Promise<void> {
     const caches = wanted.map(({ cache }) => cache);
@@ -116,14 +116,14 @@ export class Backlog {
   /**
    * Among equal views, the cache that has waited longest comes first. Many brokers read only one from remote storage.
    */
-  #takeMissing(): Turn[] {
+  #takeMissing(): BacklogEntry[] {
     const nowMs = this.#clock.nowMs();
     const bytesAhead = new Map<CacheReader['owner'], number>();
     const hasEnough = ({ owner }: CacheReader): boolean => {
       if (!bytesAhead.has(owner)) bytesAhead.set(owner, owner.bytesAhead(nowMs));
       return bytesAhead.get(owner)! >= FETCHED_RANGES_AHEAD * this.#fetcher.bytesMax;
     };
-    const turns: Turn[] = [];
+    const turns: BacklogEntry[] = [];
     const logsByView = new Map<string, number>();
     for (const [cache, behind] of this.#behind) {
       const gaps = cache.pace.isSlowed === (this.#kind === 'remote') ? gapsOf(cache, nowMs, hasEnough) : [];
@@ -159,7 +159,7 @@ export class Backlog {
   }
 
   /** Counts what each view has got of a fetch for `bytesMax`. */
-  #charge(turns: readonly Turn[], { fetchedRanges }: Landed, bytesMax: number): void {
+  #charge(turns: readonly BacklogEntry[], { fetchedRanges }: FetchResult, bytesMax: number): void {
     const bytesByView = new Map<string, number>();
     this.#fetches += 1;
     for (const [place, { cache, readers }] of turns.entries()) {
@@ -187,7 +187,12 @@ function addTo(sums: Map<string, number>, key: string, amount: number): void {
 }
 
 /** A broker answers only one entry for a partition, so its gaps take turns. The first of `gaps` has the best claim. */
-function takeTurn(cache: FetchCache, gaps: readonly Gap[], behind: Behind, nowMs: number): Gap | undefined {
+function takeTurn(
+  cache: FetchCache,
+  gaps: readonly MissingRange[],
+  behind: Behind,
+  nowMs: number,
+): MissingRange | undefined {
   const fetched = cache.fetchedRangeAt(behind.from);
   if (fetched !== undefined) behind.offsetsPerFetch = fetched.next - fetched.from;
   // The gap that has the turn has moved on to here.
@@ -202,15 +207,15 @@ function takeTurn(cache: FetchCache, gaps: readonly Gap[], behind: Behind, nowMs
   return gaps[0];
 }
 
-function gapsOf(cache: FetchCache, nowMs: number, hasEnough: (reader: CacheReader) => boolean): Gap[] {
-  const gaps: Gap[] = [];
+function gapsOf(cache: FetchCache, nowMs: number, hasEnough: (reader: CacheReader) => boolean): MissingRange[] {
+  const gaps: MissingRange[] = [];
   for (const reader of cache.readers) {
-    const { ownPassAt, unjudged, windowBytes } = reader;
+    const { ownPassAt, pendingFrom, windowBytes } = reader;
     if (windowBytes === 0) continue;
     let from: number | undefined;
     if (ownPassAt !== undefined && cache.fetchedRangeAt(ownPassAt) === undefined) from = ownPassAt;
-    else if (unjudged !== undefined && reader.isActive(nowMs) && !hasEnough(reader))
-      from = cache.firstMissing(unjudged);
+    else if (pendingFrom !== undefined && reader.isActive(nowMs) && !hasEnough(reader))
+      from = cache.firstMissing(pendingFrom);
     if (from !== undefined && from < cache.backlogEnd) gaps.push({ reader, from });
   }
   return gaps;

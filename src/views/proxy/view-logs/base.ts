@@ -1,6 +1,5 @@
 /**
- * One *base* (the source topic of views) at one broker: its fetch caches, and whether Winnow's own Kafka client may
- * fetch it once for all readers.
+ * One base at one broker: its fetch caches, and whether Winnow's own Kafka client may fetch it once for all readers.
  *
  * Invariants:
  * - A cache is created from an answer of the broker for its leader epoch, and is closed by any error or a newer epoch.

@@ -4,8 +4,8 @@
  * It is half of `kafka.cache_max`. The other half is for results (../passes/result-memory.ts), and the messages of
  * clients' connections have a bound of their own (../message-memory.ts).
  *
- * Each reply is one reference-counted *block*, which is held by:
- * - the round (a fetch at the log's end) or backlog (a fetch of older records) that got it, until it is filtered;
+ * Each reply is one reference-counted block, which is held by:
+ * - the tail fetch or backlog that got it, until it is filtered;
  * - each filter pass over its batches, until the pass has ended (filling.ts);
  * - a filter that waits to run alone, until it has run (filling.ts);
  * - a Fetch that needs a pass of its own, until its reply is made or abandoned (view-read.ts).
@@ -15,11 +15,12 @@
  * Invariants:
  * - A block that is held is never overwritten.
  * - A reply that doesn't fit in the ring gets memory of its own, which is freed as soon as nobody holds it.
- * - No fetch starts while held blocks and fetches under way add up to the ring's size. Rounds may exceed that size.
+ * - No fetch starts while held blocks and fetches under way add up to the ring's size. Tail fetches may exceed that
+ *   size.
  */
 import type { PoolFigures } from '../../../server/metrics/fetch-metrics.js';
 import { replyMemory } from '../../../connectors/remote/reply-memory.js';
-import { BLOCK_BYTES_MIN, LOOP_EXTRA_SHARE } from './limits.js';
+import { BLOCK_BYTES_MIN, TAIL_EXTRA_SHARE } from './limits.js';
 
 /** The memory of one reply. */
 export interface Block {
@@ -53,12 +54,14 @@ export class BatchMemory {
     return { usedBytes: this.bytes, heldBytes: this.#busyBytes, bytesMax: this.bytesMax };
   }
 
-  /** True while a fetch waits for room. */
+  /** True while a fetch waits for memory. */
   get isFull(): boolean {
     return this.#waiting.length > 0;
   }
 
-  /** Waits for room for a fetch. Call `unreserve` when it is answered. A round reserves nothing, and goes first. */
+  /**
+   * Waits for memory for a fetch. Call `unreserve` when it is answered. A tail fetch reserves nothing, and goes first.
+   */
   reserve(bytes: number): Promise<void> {
     return new Promise((resolve) => {
       if (bytes === 0) this.#waiting.unshift({ bytes, resolve });
@@ -141,7 +144,7 @@ export class BatchMemory {
   #admit(): void {
     while (this.#waiting.length > 0) {
       const { bytes, resolve } = this.#waiting[0]!;
-      if (this.#busyBytes >= this.bytesMax * (bytes === 0 ? 1 + LOOP_EXTRA_SHARE : 1)) return;
+      if (this.#busyBytes >= this.bytesMax * (bytes === 0 ? 1 + TAIL_EXTRA_SHARE : 1)) return;
       this.#waiting.shift();
       this.#busyBytes += bytes;
       resolve();

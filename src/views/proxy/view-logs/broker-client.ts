@@ -1,9 +1,9 @@
 /**
- * Winnow's own Kafka client for one broker, which logs in as the principal in `kafka.broker`. It keeps *backlogs*
- * (fetches for readers that are behind) within a budget, so that quota remains for *rounds* (fetches at the log's end).
+ * Winnow's own Kafka client for one broker, which logs in as the principal in `kafka.broker`. It keeps backlogs within
+ * a budget, so that quota remains for tail fetches.
  *
  * A broker mutes only the connection that it has throttled, and doesn't count the reply that it has held back. So each
- * connection obeys its own throttle time, and a round may well fit in the quota where a backlog didn't.
+ * connection obeys its own throttle time, and a tail fetch may well fit in the quota where a backlog didn't.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { addressText, type BrokerAddress } from '../../../config/broker-url.js';

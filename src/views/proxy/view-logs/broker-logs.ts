@@ -1,6 +1,7 @@
 /**
- * Decides which loop fetches a reader's next records, for one broker and isolation level: `Rounds` at the log's end, or
- * for older records a `Backlog`. Partitions that answer slowly, as from remote storage, have their own `Backlog`.
+ * Decides which loop fetches a reader's next records, for one broker and isolation level: `TailFetcher` at the log's
+ * end, or for older records a `Backlog`. Partitions that answer slowly, as from remote storage, have their own
+ * `Backlog`.
  */
 import type { FilteringOptions } from '../fetch-options.js';
 import { Backlog } from './backlog.js';
@@ -10,10 +11,10 @@ import type { Filling } from './filling.js';
 import type { FetchCache } from './fetch-cache.js';
 import { LogFetcher } from './log-fetch.js';
 import type { BrokerClient } from './broker-client.js';
-import { Rounds } from './rounds.js';
+import { TailFetcher } from './tail-fetcher.js';
 
 export class BrokerLogs {
-  readonly rounds: Rounds;
+  readonly tailFetcher: TailFetcher;
   readonly #local: Backlog;
   readonly #remote: Backlog;
   readonly #filling: Filling;
@@ -26,7 +27,7 @@ export class BrokerLogs {
     options: FilteringOptions,
   ) {
     const fetcher = new LogFetcher(brokerClient, isCommitted, memory, options.clock);
-    this.rounds = new Rounds(fetcher, filling, memory, options);
+    this.tailFetcher = new TailFetcher(fetcher, filling, memory, options);
     this.#local = new Backlog(fetcher, 'local', filling, memory, options.clock);
     this.#remote = new Backlog(fetcher, 'remote', filling, memory, options.clock);
     this.#filling = filling;
@@ -37,7 +38,7 @@ export class BrokerLogs {
     const missing = cache.firstMissing(from);
     if (needsPass && missing !== from) this.#filling.note(cache, from >= (cache.tail?.from ?? Infinity));
     if (missing === undefined) return;
-    if (missing >= cache.backlogEnd) this.rounds.follow(base, cache, nowMs);
+    if (missing >= cache.backlogEnd) this.tailFetcher.follow(base, cache, nowMs);
     else (cache.pace.isSlowed ? this.#remote : this.#local).note(base, cache);
   }
 }

@@ -2,8 +2,9 @@
  * Caches one partition of a base topic, as one broker returned it under one leader epoch: the partition's offsets, the
  * recently fetched batches, and the view logs that were filtered from those batches.
  *
- * For example, the fetched ranges may cover the offsets 0 to 40 and 80 to 120, with the tail at 120. Rounds (rounds.ts)
- * then fetch from 120 on, and the backlog (backlog.ts) fetches from 40 once a reader has come that far.
+ * For example, the fetched ranges may cover the offsets 0 to 40 and 80 to 120, with the tail at 120. The tail fetches
+ * (tail-fetcher.ts) then continue from 120 on, and the backlog (backlog.ts) fetches from 40 once a reader has come that
+ * far.
  *
  * Invariants:
  * - The fetched ranges are sorted by offset, and don't overlap.
@@ -42,7 +43,7 @@ export interface WaitingFetch {
   checkIfDue(): void;
 }
 
-/** What rounds, backlogs and filter passes need to know about a reader. `FetchPosition` implements it. */
+/** What tail fetches, backlogs and filter passes need to know about a reader. `FetchPosition` implements it. */
 export interface CacheReader {
   /** The view log that the reader reads. Undefined until the reader's filter is known. */
   readonly view: ViewLog | undefined;
@@ -50,7 +51,7 @@ export interface CacheReader {
   /** Shared by the reader's partitions of one view. `bytesAhead` sums their fetched but not yet filtered bytes. */
   readonly owner: { readonly viewName: string; bytesAhead(nowMs: number): number };
   /** The first offset that needs filtering. Undefined if the reader has enough results, or is at an `unusual` range. */
-  readonly unjudged: number | undefined;
+  readonly pendingFrom: number | undefined;
   /** The offset at which the reader needs the base's batches, to run its own filter pass. */
   readonly ownPassAt: number | undefined;
   /**
@@ -58,7 +59,10 @@ export interface CacheReader {
    * sought, this is 0 between its Fetches.
    */
   readonly windowBytes: number;
-  /** True if the reader's offset is in the part of the partition that rounds have fetched, so it isn't in a backlog. */
+  /**
+   * True if the reader's offset is in the part of the partition that tail fetches have brought, so it isn't in a
+   * backlog.
+   */
   readonly isLive: boolean;
   /** False if the reader has sent no Fetch lately. It still joins other readers' passes, but causes no work itself. */
   isActive(nowMs: number): boolean;
@@ -69,7 +73,7 @@ export interface CacheReader {
   isAwaySince(thanMs: number): boolean;
 }
 
-/** `from` is the offset at which rounds began to fetch the partition, and `next` is the offset that they fetch next. */
+/** `from` is the offset at which the tail fetches of the partition began, and `next` is where they continue. */
 interface Tail {
   readonly from: number;
   readonly next: number;
@@ -84,10 +88,10 @@ export class FetchCache {
   readonly isolation: Isolation;
   readonly pace = new FetchPace();
   /**
-   * When a round and a backlog last gave the cache its turn: it got batches, or was the first in the request to get
-   * none. The times are separate so that new records at the end don't cost the backlog a turn.
+   * When a tail fetch and a backlog last gave the cache its turn: it got batches, or was the first in the request to
+   * get none. The times are separate so that new records at the end don't cost the backlog a turn.
    */
-  readonly turnsAtMs = { round: -Infinity, backlog: -Infinity };
+  readonly turnsAtMs = { tail: -Infinity, backlog: -Infinity };
   readonly #readers = new Set<CacheReader>();
   #views: ViewLog[] = [];
   readonly #fetchedRanges: FetchedRange[] = [];
@@ -140,12 +144,12 @@ export class FetchCache {
     return this.#answeredAtMs;
   }
 
-  /** Undefined while rounds don't fetch this partition. */
+  /** Undefined while the tail fetches leave out this partition. */
   get tail(): Tail | undefined {
     return this.#tail;
   }
 
-  /** The offset at which backlogs stop fetching. From there on, only rounds fetch. */
+  /** The offset at which backlogs stop fetching. From there on, records come only from tail fetches. */
   get backlogEnd(): number {
     return this.#tail?.next ?? this.#end;
   }
@@ -185,11 +189,11 @@ export class FetchCache {
     this.#end = Number(this.isolation === 'committed' ? stable : highWatermark);
   }
 
-  noteTurn(isRound: boolean, nowMs: number): void {
-    this.turnsAtMs[isRound ? 'round' : 'backlog'] = nowMs;
+  noteTurn(isTail: boolean, nowMs: number): void {
+    this.turnsAtMs[isTail ? 'tail' : 'backlog'] = nowMs;
   }
 
-  /** Makes rounds fetch the partition from `next` on. */
+  /** Includes the partition in the tail fetches, from `next` on. */
   setTail(next: number): void {
     if (next !== this.#tail?.next) this.#tail = { from: this.#tail?.from ?? next, next };
   }

@@ -118,9 +118,9 @@ export class FetchPosition implements CacheReader, ViewLogReader {
     return this.#isStopped;
   }
 
-  get unjudged(): number | undefined {
+  get pendingFrom(): number | undefined {
     if (this.#view === undefined || this.#isStopped || this.isHeldBack) return undefined;
-    return this.#view.firstUnjudged(this.#reach);
+    return this.#view.firstPending(this.#reach);
   }
 
   /** True if it must take its results before more are made. Whatever waits elsewhere, one that has none must get on. */
@@ -128,7 +128,7 @@ export class FetchPosition implements CacheReader, ViewLogReader {
     return this.#reach > this.#offset && (this.owner.isFull || this.owner.memory.isStalled);
   }
 
-  /** True if the rounds have brought it as far as it is. */
+  /** True if the tail fetches have brought it as far as it is. */
   get isLive(): boolean {
     const tail = this.#state.is === 'reading' ? this.#state.cache.tail : undefined;
     return tail !== undefined && this.#offset >= tail.from;
@@ -198,7 +198,7 @@ export class FetchPosition implements CacheReader, ViewLogReader {
       this.recount();
       this.#view?.notePassed(before, this.#offset);
     }
-    // PERF: the rounds go on by themselves for a reader that has all that they have brought.
+    // PERF: the tail fetches go on by themselves for a reader that has all that they have brought.
     const tail = cache?.tail;
     if (tail === undefined || this.#reach < tail.next || this.#unfitAt === this.#offset) this.requestMore(nowMs);
   }
@@ -248,10 +248,10 @@ export class FetchPosition implements CacheReader, ViewLogReader {
     const state = this.#state;
     if (state.is !== 'reading' || !this.isActive(nowMs)) return;
     const { cache, source } = state;
-    const { unjudged, ownPassAt } = this;
+    const { pendingFrom, ownPassAt } = this;
     if (ownPassAt !== undefined) source.requestBatches(this.base, cache, ownPassAt, false, nowMs);
-    if (unjudged !== undefined) source.requestBatches(this.base, cache, unjudged, true, nowMs);
-    else if (this.#reach >= cache.backlogEnd) source.rounds.follow(this.base, cache, nowMs);
+    if (pendingFrom !== undefined) source.requestBatches(this.base, cache, pendingFrom, true, nowMs);
+    else if (this.#reach >= cache.backlogEnd) source.tailFetcher.follow(this.base, cache, nowMs);
   }
 
   advance(): void {
@@ -280,17 +280,22 @@ export class FetchPosition implements CacheReader, ViewLogReader {
   }
 
   /**
-   * Returns the ready batches up to `next`, as far as they fit `room`. If they don't although `room` is all that the
-   * reader can ever offer, it returns `unfit`, and the reader's next try gets a pass of its own.
+   * Returns the ready batches up to `next`, as far as they fit `bytesMax`. If they don't although `bytesMax` is all
+   * that the reader can ever offer, it returns `unfit`, and the reader's next try gets a pass of its own.
    */
-  take(next: number, room: number, isWholeRoom: boolean, marker: Marker | null): FilteredRecords | 'unfit' | undefined {
-    const taken = this.#view?.take(this.#offset, next, room, marker);
+  take(
+    next: number,
+    bytesMax: number,
+    isFullLimit: boolean,
+    marker: Marker | null,
+  ): FilteredRecords | 'unfit' | undefined {
+    const taken = this.#view?.take(this.#offset, next, bytesMax, marker);
     if (typeof taken === 'object') {
       this.#lastKept = taken.lastKept;
       this.#takenNext = taken.lastOffset + 1;
     }
     if (taken !== 'unfit') return taken;
-    if (!isWholeRoom) return undefined;
+    if (!isFullLimit) return undefined;
     this.#unfitAt = this.#offset;
     return taken;
   }

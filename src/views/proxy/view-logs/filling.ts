@@ -7,13 +7,13 @@
  * and then both run.
  *
  * Invariants:
- * - A trial (../passes/topic-programs.ts) runs in tasks of its own, so it holds up no other filter.
+ * - A quarantine program (../passes/topic-programs.ts) runs in tasks of its own, so it holds up no other filter.
  * - A fetched range is held while a worker reads it.
  */
 import type { FilteringOptions } from '../fetch-options.js';
 import type { SharedProgram } from '../passes/shared-program.js';
 import type { TopicPrograms } from '../passes/topic-programs.js';
-import { Unjudged } from '../passes/unjudged.js';
+import { PendingBatches } from '../passes/pending-batches.js';
 import type { PassOutcome, ViewPass } from '../passes/view-passes.js';
 import type { BatchMemory } from './batch-memory.js';
 import { type FetchCache, type FetchedRange, wakeFetches } from './fetch-cache.js';
@@ -22,12 +22,12 @@ import { FilteredRange, type ViewLog } from './view-log.js';
 
 /** Which passes one loop of tasks is for. */
 interface Lane {
-  /** True for the fetched ranges that a round has just brought. */
+  /** True for the fetched ranges that a tail fetch has just brought. */
   readonly isLive: boolean;
-  /** Without it, the lane is for all programs that are no trials. */
-  readonly trial?: SharedProgram;
+  /** Without it, the lane is for all regular programs. */
+  readonly quarantine?: SharedProgram;
   /**
-   * The fetched bytes to plan for one task. It follows what a turn gets through, because the rest is planned in vain.
+   * The fetched bytes to plan for one task. It follows what a task gets through, because the rest is planned in vain.
    */
   taskBytes: number;
 }
@@ -49,26 +49,29 @@ export class Filling {
   readonly #behind: Lane = { isLive: false, taskBytes: PART_BYTES };
   /** The caches whose readers have found fetched ranges that nobody filters. */
   #noted: Work = new Map();
-  /** The caches whose readers haven't heard of their last round yet. */
+  /** The caches whose readers haven't heard of their last tail fetch yet. */
   readonly #unwoken = new Set<FetchCache>();
   #isPumping = false;
   /** By cache: the latest fetched range of its backlog, until that is filtered. Its readers ask again then. */
   readonly #filling = new Map<FetchCache, FetchedRange>();
-  /** What waits for each trial. The fetched range is held, because one that is too large to be kept would go. */
-  readonly #apart = new Map<SharedProgram, Map<FetchCache, FetchedRange>>();
+  /**
+   * What waits for each quarantine program. The fetched range is held, because one that is too large to be kept would
+   * go.
+   */
+  readonly #quarantined = new Map<SharedProgram, Map<FetchCache, FetchedRange>>();
   /**
    * By cache: the offset of the pass that last filled a task. Readers beyond the next gap in its fetched ranges come
    * next.
    */
-  readonly #turns = new WeakMap<FetchCache, number>();
+  readonly #resumeOffsets = new WeakMap<FetchCache, number>();
 
   constructor(memory: BatchMemory, options: FilteringOptions) {
     this.#memory = memory;
     this.#options = options;
   }
 
-  /** Filters the fetched ranges of a round, and wakes their readers. It never rejects. */
-  async fillRound(fetchedRanges: ReadonlyMap<FetchCache, FetchedRange>): Promise<void> {
+  /** Filters the fetched ranges of a tail fetch, and wakes their readers. It never rejects. */
+  async fillTail(fetchedRanges: ReadonlyMap<FetchCache, FetchedRange>): Promise<void> {
     for (const cache of fetchedRanges.keys()) this.#unwoken.add(cache);
     await this.#fill(fetchedRanges, this.#live);
     // A cache has no pass if its readers have no filter yet, or run passes of their own.
@@ -104,7 +107,7 @@ export class Filling {
 
   /** A reader of this cache needs a pass over a fetched range that is there. */
   note(cache: FetchCache, isLive: boolean): void {
-    // A reader at the end may have missed a round, and must not wait for the backlog.
+    // A reader at the end may have missed a tail fetch, and must not wait for the backlog.
     if (this.#filling.has(cache) && !isLive) return;
     this.#noted.set(cache, 0);
     if (!this.#isPumping) void this.#pump();
@@ -119,17 +122,17 @@ export class Filling {
     if (this.#noted.size > 0) void this.#pump();
   }
 
-  async #runTrial(trial: SharedProgram): Promise<void> {
-    const lane = { isLive: false, trial, taskBytes: TASK_BYTES_MIN };
-    for (let held = this.#apart.get(trial)!; held.size > 0; held = this.#apart.get(trial)!) {
-      this.#apart.set(trial, new Map());
+  async #runQuarantine(quarantine: SharedProgram): Promise<void> {
+    const lane = { isLive: false, quarantine, taskBytes: TASK_BYTES_MIN };
+    for (let held = this.#quarantined.get(quarantine)!; held.size > 0; held = this.#quarantined.get(quarantine)!) {
+      this.#quarantined.set(quarantine, new Map());
       const all = (): Work => new Map(Array.from(held.keys(), (cache) => [cache, 0]));
       await this.#run(all(), lane);
       // Its filters may have proved themselves by now.
       await this.#run(all(), this.#behind);
       for (const { block } of held.values()) this.#memory.release(block);
     }
-    this.#apart.delete(trial);
+    this.#quarantined.delete(quarantine);
   }
 
   /** Runs one task after another, until these caches need no more passes in this lane. */
@@ -156,24 +159,24 @@ export class Filling {
     const nowMs = this.#options.clock.nowMs();
     const passes: PlannedPass[] = [];
     // Other tasks may have filled the memory during the wait for a worker.
-    if (!lane.isLive && this.#options.fetchFilter.memory.needsRest) return passes;
+    if (!lane.isLive && this.#options.fetchFilter.memory.hasBackpressure) return passes;
     let bytes = 0;
     for (const [cache, fromMin] of work) {
       work.delete(cache);
       const programs = this.#options.fetchFilter.viewPasses.programs.of(this.#options.settings.stream, cache.topic);
-      const last = lane.isLive ? undefined : this.#turns.get(cache);
-      let turn = last === undefined ? fromMin : cache.firstMissing(last, Infinity)!;
+      const last = lane.isLive ? undefined : this.#resumeOffsets.get(cache);
+      let resumeAt = last === undefined ? fromMin : cache.firstMissing(last, Infinity)!;
       for (;;) {
-        const pass = this.#planPass(cache, turn, lane, programs, nowMs);
-        if (pass === undefined && turn <= fromMin) break;
-        if (pass === undefined) turn = fromMin;
+        const pass = this.#planPass(cache, resumeAt, lane, programs, nowMs);
+        if (pass === undefined && resumeAt <= fromMin) break;
+        if (pass === undefined) resumeAt = fromMin;
         if (pass === undefined || pass === 'unusual') continue;
         passes.push(pass);
         bytes += pass.batches.bytes.length - pass.at;
         const isTaskFull = bytes >= lane.taskBytes || passes.length >= TASK_PASSES_MAX;
         if (!isTaskFull && lane.isLive && servesAll(pass)) break;
         if (!isTaskFull) continue;
-        this.#turns.set(cache, pass.from);
+        this.#resumeOffsets.set(cache, pass.from);
         work.set(cache, fromMin);
         return passes;
       }
@@ -191,9 +194,9 @@ export class Filling {
   ): PlannedPass | 'unusual' | undefined {
     let slowest: Pick<PlannedPass, 'from' | 'fetchedRange' | 'program' | 'compression'> | undefined;
     for (const reader of cache.readers) {
-      const { unjudged: from, view } = reader;
+      const { pendingFrom: from, view } = reader;
       if (from === undefined) continue;
-      // It has missed a round or lost its results. If it sleeps, all further rounds would pass it by.
+      // It has missed a tail fetch or lost its results. If it sleeps, all further tail fetches would pass it by.
       if (from < fromMin && lane.isLive && reader.isLive) reader.requestMore(nowMs);
       if (from < fromMin || from >= (slowest?.from ?? Infinity)) continue;
       const fetchedRange = reader.isActive(nowMs) ? cache.fetchedRangeAt(from) : undefined;
@@ -206,7 +209,7 @@ export class Filling {
     const { from, fetchedRange, program, compression } = slowest;
     const members: PlannedPass['members'][number][] = [];
     const whole = new FilteredRange([], from, fetchedRange.next, 'filtering', 0);
-    const edges = new Set<number>();
+    const ends = new Set<number>();
     for (const view of cache.views) {
       const start = view.compression === compression ? view.firstWanted(from, fetchedRange.next) : undefined;
       if (start === undefined) continue;
@@ -214,13 +217,13 @@ export class Filling {
       if (!this.#isInLane(own, cache, fetchedRange, lane) || own !== program) continue;
       const reserved = view.reserve(start, whole);
       members.push({ view, reserved });
-      if (start > from) edges.add(start);
-      if (reserved.next < fetchedRange.next) edges.add(reserved.next);
+      if (start > from) ends.add(start);
+      if (reserved.next < fetchedRange.next) ends.add(reserved.next);
     }
     const { batches } = fetchedRange;
     const { topic, index: partition } = cache;
-    const where = { topic, partition, unjudged: new Unjudged(batches, from) };
-    const { at, bytesLeft } = where.unjudged;
+    const where = { topic, partition, pending: new PendingBatches(batches, from) };
+    const { at, bytesLeft } = where.pending;
     // Only a batch with a wrong length is left, or the view's filter would lose the worker.
     const isUnusual = ({ filter }: ViewLog): boolean =>
       bytesLeft === 0 || this.#options.fetchFilter.costly.hasGivenUp(filter, where);
@@ -231,7 +234,7 @@ export class Filling {
     }
     this.#memory.hold(fetchedRange.block);
     const filters = members.map(({ view }) => view.filter);
-    const cuts = [...edges].sort((one, other) => one - other);
+    const boundaries = [...ends].sort((one, other) => one - other);
     return {
       cache,
       fetchedRange,
@@ -245,21 +248,21 @@ export class Filling {
       batches,
       from,
       at,
-      cuts,
+      boundaries,
     };
   }
 
-  /** A trial is handed to its own lane. */
+  /** A quarantine program is handed to its own lane. */
   #isInLane(program: SharedProgram, cache: FetchCache, fetchedRange: FetchedRange, lane: Lane): boolean {
-    if (lane.trial !== undefined) return program === lane.trial;
-    if (!program.isTrial) return true;
-    const isRunning = this.#apart.has(program);
-    const held = this.#apart.get(program) ?? new Map<FetchCache, FetchedRange>();
+    if (lane.quarantine !== undefined) return program === lane.quarantine;
+    if (!program.isQuarantine) return true;
+    const isRunning = this.#quarantined.has(program);
+    const held = this.#quarantined.get(program) ?? new Map<FetchCache, FetchedRange>();
     if (!held.has(cache)) {
       this.#memory.hold(fetchedRange.block);
-      this.#apart.set(program, held.set(cache, fetchedRange));
+      this.#quarantined.set(program, held.set(cache, fetchedRange));
     }
-    if (!isRunning) queueMicrotask(() => void this.#runTrial(program));
+    if (!isRunning) queueMicrotask(() => void this.#runQuarantine(program));
     return false;
   }
 
@@ -270,9 +273,10 @@ export class Filling {
     for (const [index, pass] of passes.entries()) {
       const { cache, fetchedRange, members } = pass;
       const outcome = outcomes[index] ?? { is: 'failed' };
-      if (outcome.is === 'judged') giveResults(pass, outcome, nowMs);
+      if (outcome.is === 'evaluated') giveResults(pass, outcome, nowMs);
       else for (const { view, reserved } of members) view.settle(reserved, undefined, outcome.is === 'failed', nowMs);
-      const isCut = outcome.is === 'undone' || (outcome.is === 'judged' && outcome.lastOffset + 1 < fetchedRange.next);
+      const isCut =
+        outcome.is === 'undone' || (outcome.is === 'evaluated' && outcome.lastOffset + 1 < fetchedRange.next);
       if (isCut && !work.has(cache)) work.set(cache, lane.isLive ? fetchedRange.from : 0);
       caches.add(cache);
       this.#unwoken.delete(cache);
@@ -285,7 +289,10 @@ export class Filling {
   }
 }
 
-/** True if the pass takes each reader of its cache to the end. PERF: that spares a round another walk over them all. */
+/**
+ * True if the pass takes each reader of its cache to the end. PERF: that spares a tail fetch another walk over them
+ * all.
+ */
 function servesAll({ cache, fetchedRange, members }: PlannedPass): boolean {
   const isEachMember = members.length === cache.readers.size && fetchedRange.next >= cache.end;
   return isEachMember && members.every(({ reserved }) => reserved.next === fetchedRange.next);
@@ -300,8 +307,8 @@ function nextTaskBytes(before: number, passes: readonly PlannedPass[], outcomes:
   return Math.min(Math.max(before, 1.5 * bytes), OWN_FETCH_BYTES);
 }
 
-/** PERF: most views keep nothing of a round's few records, and those share one filtered range. */
-function giveResults(pass: PlannedPass, outcome: Extract<PassOutcome, { is: 'judged' }>, nowMs: number): void {
+/** PERF: most views keep nothing of a tail fetch's few records, and those share one filtered range. */
+function giveResults(pass: PlannedPass, outcome: Extract<PassOutcome, { is: 'evaluated' }>, nowMs: number): void {
   const { from, members } = pass;
   const { results, rejected, lastOffset } = outcome;
   const next = rejected.lastOffset + 1;
@@ -330,7 +337,7 @@ function giveResults(pass: PlannedPass, outcome: Extract<PassOutcome, { is: 'jud
   }
 }
 
-/** PERF: with more parts than workers, a task would always wait, and so cut every turn down to one slice. */
+/** PERF: with more parts than workers, a task would always wait, and so cut every task down to one slice. */
 function partBytesOf(fetchedRanges: ReadonlyMap<FetchCache, FetchedRange>, workers: number): number {
   // One worker keeps up with a reader that is alone, and a second one would only add CPU time.
   if (hasOneReader(fetchedRanges.keys())) return Infinity;

@@ -1,11 +1,4 @@
-/**
- * Limits on fetching a *base* (a source topic) once for all its views, with Winnow's own Kafka client. Times are in ms.
- * - A *round* is one Fetch at the ends of the logs, for the readers that are caught up. Its *rest* is the pause after
- *   it.
- * - A *backlog* fetches older records for readers that are behind, within a *budget*: a share of the broker's quota.
- * - A *pass* runs filters over fetched batches. A *slice* is about 10 ms of a worker's time.
- * - A *marker* is a batch that only moves a client's offset past rejected records.
- */
+/** Limits on fetching a base once for all its views, with Winnow's own Kafka client. Times are in ms. */
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
@@ -18,10 +11,10 @@ export const OWN_FETCH_BYTES = 8 * MIB;
 export const OWN_FETCH_SHARE = 0.24;
 
 /**
- * Slow filters on a backlog can hold all the memory for batches, and one more reply, for seconds. Rounds may exceed
- * that memory by this share, so that they don't wait for those filters.
+ * Slow filters on a backlog can hold all the memory for batches, and one more reply, for seconds. Tail fetches may
+ * exceed that memory by this share, so that they don't wait for those filters.
  */
-export const LOOP_EXTRA_SHARE = 2 * OWN_FETCH_SHARE;
+export const TAIL_EXTRA_SHARE = 2 * OWN_FETCH_SHARE;
 
 /**
  * A throttled reply lowers what Winnow's client asks for, down to this. It is a few batches of a producer's default
@@ -38,7 +31,9 @@ export const QUOTA_ASKED_MS = 60_000;
 /** The warning about the quota names at most this many views. */
 export const QUOTA_VIEWS_LOGGED = 5;
 
-/** The share of a quota that a budget begins with. The broker's window swings by a tenth, and rounds have peaks. */
+/**
+ * The share of a quota that a budget begins with. The broker's window swings by a tenth, and tail fetches have peaks.
+ */
 export const BUDGET_SHARE = 0.8;
 
 /** A budget doubles after this much waiting. It grows only 2 % a second near the quota, but tenfold within 90 s. */
@@ -46,7 +41,7 @@ export const BUDGET_DOUBLES_MS = 50_000;
 
 /**
  * While the quota is unknown, the budget is this many bytes a second, plus this multiple of the recent rate. That
- * reaches 100 MB/s within a minute. Faster growth would overshoot the quota so far that rounds are throttled too.
+ * reaches 100 MB/s within a minute. Faster growth would overshoot the quota so far that tail fetches are throttled too.
  */
 export const PROBE_RATE_MIN = 2_500_000;
 export const PROBE_GROWTH = 1.25;
@@ -54,16 +49,22 @@ export const PROBE_GROWTH = 1.25;
 /** Throttling divides a budget in use by at most this, because its cause may be another client's short burst. */
 export const BUDGET_CUT_MAX = 4;
 
-/** A shorter throttle time costs readers less than a round's rest, and isn't worth a minute of slow backlogs. */
+/**
+ * A shorter throttle time costs readers less than the delay between tail fetches, and isn't worth a minute of slow
+ * backlogs.
+ */
 export const BUDGET_THROTTLE_MS_MIN = 5;
 
 /** A backlog asks for this many seconds of the budget at once. Less would waste more on batches that are cut. */
 export const BUDGET_FETCH_S = 0.25;
 
-/** Backlogs pay back at most this many seconds of overspent budget, so they resume soon after a peak of the rounds. */
+/**
+ * Backlogs pay back at most this many seconds of overspent budget, so they resume soon after a peak of the tail
+ * fetches.
+ */
 export const BUDGET_DEBT_S = 3;
 
-/** How often a waiting backlog looks at the budget, which each round changes. */
+/** How often a waiting backlog looks at the budget, which each tail fetch changes. */
 export const BUDGET_POLL_MS = 25;
 
 /**
@@ -86,7 +87,7 @@ export const FIRST_ENTRY_SHARE = 1 / 4;
 export const OWN_PARTITION_BYTES = MIB;
 
 /**
- * Limits on one step of position-checks.ts, for each version of Fetch and isolation level. Each Fetch can bring a
+ * Limits on one cycle of position-checks.ts, for each version of Fetch and isolation level. Each Fetch can bring a
  * batch, so few are allowed, or later checks would wait long. This many partitions take the main thread about 3 ms.
  */
 export const CHECK_FETCHES_MAX = 4;
@@ -122,62 +123,68 @@ export const PART_BYTES = 768 * KIB;
 /** Minimum input of a worker's task, if there is as much. Even before JIT optimisation, that fits one time slice. */
 export const TASK_BYTES_MIN = 64 * KIB;
 
-/** The most passes in one worker task. A round's passes have a few records each, so this is about a slice. */
+/** The most passes in one worker task. A tail fetch's passes have a few records each, so this is about a slice. */
 export const TASK_PASSES_MAX = 512;
 
-/** How long a round lets the broker wait for records. It is the clients' default. */
-export const ROUND_WAIT = { waitMs: 500, bytesMin: 1 } as const;
+/** How long a tail fetch lets the broker wait for records. It is the clients' default. */
+export const TAIL_WAIT = { waitMs: 500, bytesMin: 1 } as const;
 
-/** Rounds rest this long per reply they cause, three times a reply's CPU time. So replies can't saturate the thread. */
-export const ROUND_MS_PER_REPLY = 0.4;
+/**
+ * The next tail fetch is delayed this long for each reply to a client, three times a reply's CPU time. So replies can't
+ * saturate the thread.
+ */
+export const TAIL_MS_PER_REPLY = 0.4;
 
 /** Replies per turn of the event loop, which then takes about 5 ms. A few are reserved for Fetches without records. */
 export const REPLIES_PER_TURN = 32;
 export const EMPTY_REPLIES_PER_TURN_MIN = 4;
 
 /**
- * `kafka.tail_interval` is the rest after a round whose Fetch and replies list up to this many partitions. Those cost
- * about as much as the round's fixed work. Beyond that, the rest grows with the square root of their number, as a
- * compromise between CPU time and latency.
+ * `kafka.tail_interval` is the delay after a tail fetch whose request and client replies list up to this many
+ * partitions. Those cost about as much as the tail fetch's fixed work. Beyond that, the delay grows with the square
+ * root of their number, as a compromise between CPU time and latency.
  */
-export const ROUND_PARTITIONS = 100;
+export const TAIL_PARTITIONS = 100;
 
-/** `kafka.tail_interval = "auto"` under load. A round then has enough records to be worth its fixed cost. */
+/** `kafka.tail_interval = "auto"` under load. A tail fetch then has enough records to be worth its fixed cost. */
 export const AUTO_INTERVAL_MS = 20;
 
 /**
  * With fewer records and fewer replies a second than this, `auto` is shorter in proportion. That allows at most about
- * 110 rounds a second. Unlike the main thread's load, it means the same on a slow machine.
+ * 110 tail fetches a second. Unlike the main thread's load, it means the same on a slow machine.
  */
 export const AUTO_FULL_RATE = 250;
 
 /**
- * Rounds take their whole rest if the main thread is busy for this share of the time. What remains is for bursts and
- * backlogs.
+ * Tail fetches get their whole delay if the main thread is busy for this share of the time. What remains is for bursts
+ * and backlogs.
  */
-export const ROUND_FULL_LOAD = 0.8;
+export const TAIL_FULL_LOAD = 0.8;
 
 /**
- * Like `ROUND_FULL_LOAD`, for the rest that depends on the number of readers. Their replies queue up, so beyond this
- * load more rounds only add latency.
+ * Like `TAIL_FULL_LOAD`, for the delay that depends on the number of readers. Their replies queue up, so beyond this
+ * load more tail fetches only add latency.
  */
 export const READERS_FULL_LOAD = 0.4;
 
-/** The main thread's load is measured over at least this time, which spans several rounds. */
+/** The main thread's load is measured over at least this time, which spans several tail fetches. */
 export const LOAD_SAMPLE_MS = 250;
 
 /** A wait at the broker can't be cut short. So a partition that joins meanwhile gets a second connection. */
-export const ROUND_CONNECTIONS = 2;
+export const TAIL_CONNECTIONS = 2;
 
 /**
  * How long records are fetched and filtered for a reader that has sent no new Fetch. A busy consumer sends one sooner.
  */
 export const READER_ACTIVE_MS = 2000;
 
-/** How often the rounds ask whether a reader still waits for the end of a log. */
+/** How often the tail fetches ask whether a reader still waits for the end of a log. */
 export const TAIL_IDLE_MS = 1000;
 
-/** How long a log's offsets from the broker are trusted outside the rounds. Truncation or retention may change them. */
+/**
+ * How long a log's offsets from the broker are trusted outside the tail fetches. Truncation or retention may change
+ * them.
+ */
 export const LOG_TRUSTED_MS = 1000;
 
 /** How long batches are kept, and a fetch cache that nobody reads. Readers that start together come within seconds. */
@@ -211,20 +218,29 @@ export const HOLDER_BYTES = 16;
  */
 export const MARKER_MS = 500;
 
-/** A partition with at least this many readers has a *crowd*. Most of them have no match in a round. */
-export const CROWD_READERS_MIN = 256;
-
-/** Rounds rest this long for each reader in a crowd, because a pass visits them all, with or without a match. */
-export const ROUND_MS_PER_READER = 0.05;
+/**
+ * A partition with at least this many readers has a high fan-out. Most of its readers have no match in a tail fetch.
+ */
+export const FAN_OUT_READERS_MIN = 256;
 
 /**
- * A pass over a backlog gives each reader in a crowd only a few records. So their replies are delayed to collect
- * matches: as long as a round with a reply for each would rest, or until this many bytes justify a reply's fixed cost.
+ * At a high fan-out, the next tail fetch is delayed this long for each reader, because a pass visits them all, with or
+ * without a match.
+ */
+export const TAIL_MS_PER_READER = 0.05;
+
+/**
+ * At a high fan-out, a pass over a backlog gives each reader only a few records. So their replies are delayed to
+ * collect matches: as long as the delay after a tail fetch with a reply for each, or until this many bytes justify a
+ * reply's fixed cost.
  */
 export const GATHER_BYTES = 128 * KIB;
 
-/** A marker costs as much as a match, so a reader in a crowd gets one only this often. Consumers commit every 5 s. */
-export const CROWD_MARKER_MS = 2000;
+/**
+ * A marker costs as much as a match, so at a high fan-out a reader gets one only this often. Consumers commit every 5
+ * s.
+ */
+export const FAN_OUT_MARKER_MS = 2000;
 
 /**
  * How long a filter result is kept that no reader has reached. A reader whose position is rechecked is back by then.
@@ -234,7 +250,7 @@ export const UNCLAIMED_MS = 2000;
 /** How long a Fetch waits for an overdue answer of the broker, beyond the client's wait. Clients allow 30 s or more. */
 export const OVERDUE_MS_MAX = 5000;
 
-/** A Fetch that waits on both the cache and the client's connection polls the broker in steps of this length. */
+/** A Fetch that waits on both the cache and the client's connection polls the broker at this interval. */
 export const MIXED_WAIT_MS = 25;
 
 /** The pause after an answer that brought nothing, although it should have. Without it we would spin. */

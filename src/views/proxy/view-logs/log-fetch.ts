@@ -11,7 +11,7 @@ import { firstMissed } from '../missed.js';
 import type { Base } from './base.js';
 import type { BatchMemory, Block } from './batch-memory.js';
 import { type FetchCache, NONE_ABORTED, type FetchedRange } from './fetch-cache.js';
-import { GAP_MARGIN, OWN_FETCH_BYTES, OWN_FETCH_SHARE, OWN_PARTITION_BYTES, ROUND_WAIT } from './limits.js';
+import { GAP_MARGIN, OWN_FETCH_BYTES, OWN_FETCH_SHARE, OWN_PARTITION_BYTES, TAIL_WAIT } from './limits.js';
 import type { BrokerClient } from './broker-client.js';
 
 export interface WantedCache {
@@ -25,7 +25,7 @@ export interface WantedCache {
 }
 
 /** An answer whose fetched ranges are in their caches. Release its block when they are filtered. */
-export interface Landed {
+export interface FetchResult {
   readonly block: Block | undefined;
   readonly fetchedRanges: ReadonlyMap<FetchCache, FetchedRange>;
 }
@@ -62,15 +62,15 @@ export class LogFetcher {
   }
 
   /**
-   * Asks on the connection of that name. A round waits for new records, and moves the caches' tails. It never rejects.
-   * A broker fills its reply in the order of `wanted`.
+   * Asks on the connection of that name. A tail fetch waits for new records, and moves the caches' tails. It never
+   * rejects. A broker fills its reply in the order of `wanted`.
    */
   async fetch(
     wanted: readonly WantedCache[],
     connection: string,
-    isRound: boolean,
+    isTail: boolean,
     bytesMax = this.bytesMax,
-  ): Promise<Landed> {
+  ): Promise<FetchResult> {
     const isCommitted = this.#isCommitted;
     // A cache holds only the leader's batches. The versions in which the leader can't name another replica have no
     // topic ids.
@@ -86,11 +86,11 @@ export class LogFetcher {
     let block: Block | undefined;
     try {
       const isSlowed = wanted.some(({ cache, from }) => cache.pace.isSlowed && from < cache.end);
-      const wait = isSlowed ? REMOTE_WAIT : isRound ? ROUND_WAIT : STORAGE_WAIT;
+      const wait = isSlowed ? REMOTE_WAIT : isTail ? TAIL_WAIT : STORAGE_WAIT;
       const request = { waitMs: wait.waitMs, bytesMin: wait.bytesMin, bytesMax, isCommitted, partitions };
       const memory = (length: number) => (block = this.#memory.allocate(length, this.#clock.nowMs())).bytes;
       const version = isByName ? FETCH_FROM_LEADER.api.newest : FETCH_TOPIC_IDS_FROM;
-      const reply = await this.brokerClient.fetch(request, version, `${isCommitted} ${connection}`, memory, !isRound);
+      const reply = await this.brokerClient.fetch(request, version, `${isCommitted} ${connection}`, memory, !isTail);
       // This ends the caches of a base whose name is now another topic's.
       if (isByName) await Promise.all(basesOf(wanted).map((base) => base.confirm()));
       const nowMs = this.#clock.nowMs();
@@ -98,11 +98,10 @@ export class LogFetcher {
       noteFetched(wanted, answers);
       const missed = firstMissed(partitions, reply, isCommitted);
       wanted[missed]?.cache.pace.noteEmpty(partitions[missed]!.bytesMax);
-      wanted[missed]?.cache.noteTurn(isRound, nowMs);
+      wanted[missed]?.cache.noteTurn(isTail, nowMs);
       for (const [at, one] of wanted.entries()) {
         const answer = answers[at];
-        const fetchedRange =
-          answer && !one.cache.hasEnded ? this.#take(one, answer, block!, isRound, nowMs) : undefined;
+        const fetchedRange = answer && !one.cache.hasEnded ? this.#take(one, answer, block!, isTail, nowMs) : undefined;
         if (fetchedRange !== undefined) fetchedRanges.set(one.cache, fetchedRange);
       }
     } catch (thrown) {
@@ -117,7 +116,7 @@ export class LogFetcher {
     { base, cache, from }: WantedCache,
     answer: FetchedPartition,
     block: Block,
-    isRound: boolean,
+    isTail: boolean,
     nowMs: number,
   ): FetchedRange | undefined {
     if (answer.error !== KAFKA_ERRORS.none) {
@@ -127,7 +126,7 @@ export class LogFetcher {
     }
     if (isBlank(answer) || answer.preferredReplica >= 0) return undefined;
     base.noteSuccess();
-    const limit = Math.min(cache.nextRangeStart(from), (!isRound && cache.tail?.next) || Infinity);
+    const limit = Math.min(cache.nextRangeStart(from), (!isTail && cache.tail?.next) || Infinity);
     const aborted = this.#isCommitted ? answer.aborted : NONE_ABORTED;
     const batches = answer.records.length === 0 ? undefined : new FetchedBatches(answer.records, aborted, limit);
     base.noteTransactions(answer, batches);
@@ -135,11 +134,11 @@ export class LogFetcher {
     const reached = (batches?.lastOffset ?? -1) + 1;
     cache.noteAnswer(answer, reached, nowMs);
     const known = cache.fetchedRangeAt(from);
-    // A reader meets a batch with a wrong length in its own pass, and reports it. No round can get past it.
+    // A reader meets a batch with a wrong length in its own pass, and reports it. No tail fetch can get past it.
     const next = known?.next ?? Math.min(Math.max(reached, batches?.isBroken ? from + 1 : from), limit);
-    if (isRound && cache.tail !== undefined) {
-      // A cache that one round couldn't empty would make the next ones slow for all. But if a backlog has used up the
-      // quota, it isn't that cache's doing, and as a backlog it would wait for long.
+    if (isTail && cache.tail !== undefined) {
+      // A cache that one tail fetch couldn't empty would make the next ones slow for all. But if a backlog has used up
+      // the quota, it isn't that cache's doing, and as a backlog it would wait for long.
       const isBehind = next < cache.end && next < readableEnd(answer, this.#isCommitted);
       if ((isBehind && !this.brokerClient.budget.isOverdrawn) || batches?.isBroken) cache.endTail();
       else cache.setTail(next);
@@ -154,8 +153,8 @@ export class LogFetcher {
       block,
     };
     cache.add(fetchedRange);
-    if (isRound) this.brokerClient.budget.noteLive();
-    cache.noteTurn(isRound, nowMs);
+    if (isTail) this.brokerClient.budget.noteLive();
+    cache.noteTurn(isTail, nowMs);
     cache.pace.noteRecords();
     return fetchedRange;
   }

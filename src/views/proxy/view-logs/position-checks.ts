@@ -6,12 +6,12 @@
  * A broker answers even one byte with a whole batch. So if the offset is within a fetch cache's known log range, the
  * check first fetches at the log's end, which returns the current range without records.
  *
- * The checks at one broker go in *steps*: Metadata, and then a few Fetches for all that wait. For example, 200 source
- * topics (bases) that start while a step is under way share one Fetch in the next.
+ * The checks at one broker run in cycles: Metadata, and then a few Fetches for all that wait. For example, 200 bases
+ * that start while a cycle is under way share one Fetch in the next.
  *
  * Invariants:
  * - A check never uses the answer to a request that was sent before the check began.
- * - A *blank* answer, without records or offsets, decides nothing. The check is repeated with a longer wait.
+ * - An answer without records or offsets decides nothing. The check is repeated with a longer wait.
  */
 import type { Clock } from '../../../core/clock.js';
 import { isBlank } from '../../../connectors/kafka/client/fetch-ends.js';
@@ -50,7 +50,7 @@ interface JointCheck {
 /** The bases that the broker has, with their ids unchanged. */
 type Outlines = ReadonlyMap<Base, TopicOutline>;
 
-/** For each broker client that has a step under way: its unfinished checks, oldest first. */
+/** For each broker client that has a cycle under way: its unfinished checks, oldest first. */
 const OPEN_CHECKS = new WeakMap<BrokerClient, Set<Check>>();
 
 /** Checks positions that all have the same base. Resolves when the checks have ended, and never rejects. */
@@ -65,13 +65,13 @@ export async function checkPositions(
     (position) =>
       new Promise<void>((onEnd) => open.add({ position, version, needsOwnOffset: false, wasBlank: false, onEnd })),
   );
-  if (!OPEN_CHECKS.has(brokerClient)) void runSteps(brokerClient, open, clock);
+  if (!OPEN_CHECKS.has(brokerClient)) void runCycles(brokerClient, open, clock);
   await Promise.all(ends);
 }
 
-async function runSteps(brokerClient: BrokerClient, open: Set<Check>, clock: Clock): Promise<void> {
+async function runCycles(brokerClient: BrokerClient, open: Set<Check>, clock: Clock): Promise<void> {
   OPEN_CHECKS.set(brokerClient, open);
-  // Yield once, so that the other bases of the same client Fetch can add their checks to the first step.
+  // Yield once, so that the other bases of the same client Fetch can add their checks to the first cycle.
   await undefined;
   while (open.size > 0) {
     const checks = [...open];
@@ -105,7 +105,7 @@ async function confirmBases(checks: readonly Check[], clock: Clock): Promise<Out
   return outlines;
 }
 
-/** Groups the checks into Fetches. A check that fits in none waits, and is among the oldest of the next step. */
+/** Groups the checks into Fetches. A check that fits in none waits, and is among the oldest of the next cycle. */
 function groupIntoFetches(checks: readonly Check[]): JointCheck[] {
   const byKind = new Map<string, JointCheck[]>();
   for (const check of checks) {

@@ -1,20 +1,21 @@
 /**
- * Decides how much of Winnow's quota at one broker the *backlogs* (fetches for readers that are behind) may use.
- * *Rounds* (fetches for live readers, at the log's end) never wait here, but their bytes count.
+ * Decides how much of Winnow's quota at one broker the backlogs may use. Tail fetches never wait here, but their bytes
+ * count.
  *
  * A broker adds up a principal's bytes of the last 10 to 12 s, and sends nothing of a reply that would exceed the quota
- * for that time. So a backlog can take ten seconds' worth at once, and the rounds are then throttled until that burst
- * has left the window. An even flow does no such harm, because some of it leaves every second.
+ * for that time. So a backlog can take ten seconds' worth at once, and the tail fetches are then throttled until that
+ * burst has left the window. An even flow does no such harm, because some of it leaves every second.
  *
- * For example, with a quota of 10 MB/s and rounds that take 1, backlogs get 7. That grows slowly at first and then ever
- * faster, until the broker throttles a Fetch. So they find a quota that was raised.
+ * For example, with a quota of 10 MB/s and tail fetches that take 1, backlogs get 7. That grows slowly at first and
+ * then ever faster, until the broker throttles a Fetch. So they find a quota that was raised.
  *
- * A quota that the broker doesn't report must be found by being throttled, and a burst would get the rounds throttled
- * too. So while rounds bring records, backlogs *probe*: they may go only a little faster than Winnow has before.
+ * A quota that the broker doesn't report must be found by being throttled, and a burst would get the tail fetches
+ * throttled too. So while tail fetches bring records, backlogs probe for the quota: they may go only a little faster
+ * than Winnow has before.
  *
  * Invariants:
  * - Nothing waits if there is known to be no quota, or if none is known and no live reader could suffer.
- * - Backlogs always get a trickle, even if the rounds alone use up the quota.
+ * - Backlogs always get a trickle, even if the tail fetches alone use up the quota.
  */
 import type { Clock } from '../../../core/clock.js';
 import { BUDGET_CUT_MAX, BUDGET_DEBT_S, BUDGET_DOUBLES_MS, BUDGET_FETCH_S, BUDGET_SHARE } from './limits.js';
@@ -45,7 +46,7 @@ export class QuotaBudget {
     this.#clock = clock;
   }
 
-  /** Bytes a second, for rounds and backlogs together. */
+  /** Bytes a second, for tail fetches and backlogs together. */
   get rate(): number {
     if (this.isProbing) return this.#probeRate;
     const grown = this.#firstRate * 2 ** ((this.#waitedMs / BUDGET_DOUBLES_MS) ** 2);
@@ -78,7 +79,7 @@ export class QuotaBudget {
     if (!this.isProbing) this.#waitedMs += ms;
   }
 
-  /** A round has brought records. */
+  /** A tail fetch has brought records. */
   noteLive(): void {
     this.#liveAtMs = this.#clock.nowMs();
   }

@@ -1,4 +1,4 @@
-/** Warns that Winnow's quota at a broker delays readers, and names the views whose backlogs (catch-up reads) use it. */
+/** Warns that Winnow's quota at a broker delays readers, and names the views whose backlogs use it. */
 import { WARNING_REPEAT_MS } from '../../../core/limits/fetch-limits.js';
 import type { FilteringOptions } from '../fetch-options.js';
 import { QUOTA_VIEWS_LOGGED } from './limits.js';

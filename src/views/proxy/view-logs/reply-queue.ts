@@ -5,11 +5,11 @@
  * first reply would leave as late as the last, with cold CPU caches. Nothing else would run meanwhile.
  *
  * Invariants:
- * - Fetches with something to deliver (*news*) go first, but each turn also takes some whose wait has only run out.
+ * - Fetches with something to deliver go first, but each turn also takes some whose wait has only run out.
  * - After a long turn, more Fetches resume in the next, so other work can't starve the replies.
  */
 import type { Clock } from '../../../core/clock.js';
-import { EMPTY_REPLIES_PER_TURN_MIN, REPLIES_PER_TURN, ROUND_MS_PER_REPLY } from './limits.js';
+import { EMPTY_REPLIES_PER_TURN_MIN, REPLIES_PER_TURN, TAIL_MS_PER_REPLY } from './limits.js';
 
 type Resume = () => void;
 
@@ -39,7 +39,7 @@ export class ReplyQueue {
   }
 
   #beginTurn(lastAtMs: number): void {
-    const count = Math.max(REPLIES_PER_TURN, (this.#clock.nowMs() - lastAtMs) / ROUND_MS_PER_REPLY);
+    const count = Math.max(REPLIES_PER_TURN, (this.#clock.nowMs() - lastAtMs) / TAIL_MS_PER_REPLY);
     this.#resumed = 0;
     this.#take(this.#empty, (count * EMPTY_REPLIES_PER_TURN_MIN) / REPLIES_PER_TURN);
     this.#take(this.#withNews, count);

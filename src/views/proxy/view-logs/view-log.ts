@@ -1,6 +1,5 @@
 /**
- * Caches the filtered batches of one partition of a view, for one filter, one compression and one fetch cache. A *pass*
- * is one run of the filter over fetched batches. It *judges* (evaluates) their offsets.
+ * Caches the filtered batches of one partition of a view, for one filter, one compression and one fetch cache.
  *
  * For example, A reads at 40 and B at 90, and the filtered ranges cover 80 to 120. B is served at once. A waits until a
  * pass has filled 40 to 80, and the filtered range from 80 to 90 stays only if A has come that far by then.
@@ -17,7 +16,7 @@ import { discard } from '../discard.js';
 import { SMALL_MESSAGE_BYTES } from '../limits.js';
 import type { FilteredRecords } from '../passes/filter-request.js';
 import type { PlannedFilter } from '../passes/planned-filters.js';
-import { type Judged, noCounts, type ReadyBatches } from '../passes/ready-batches.js';
+import { type EvaluatedRange, noCounts, type ReadyBatches } from '../passes/ready-batches.js';
 import type { KeptResult, ResultMemory } from '../passes/result-memory.js';
 import { HOLDER_BYTES, FILTERED_RANGE_BYTES } from './limits.js';
 
@@ -27,7 +26,7 @@ export interface ViewLogReader {
   readonly offset: number;
   readonly reach: number;
   /** The first offset that it wants a pass for, if any. */
-  readonly unjudged: number | undefined;
+  readonly pendingFrom: number | undefined;
   /** Called when filtered ranges at its reach have become ready. */
   advance(): void;
   /** Called when a filtered range before its reach has been dropped. */
@@ -61,14 +60,14 @@ export class FilteredRange implements KeptResult {
   hold(memory: ResultMemory): void {
     if (this.#holders++ > 0) return;
     memory.add(this);
-    if (typeof this.content !== 'string') this.content.marks.hold(memory, this.keptAtMs);
+    if (typeof this.content !== 'string') this.content.checkpoints.hold(memory, this.keptAtMs);
   }
 
   release(memory: ResultMemory): void {
     if (this.#holders === 0 || --this.#holders > 0) return;
     memory.remove(this);
     if (typeof this.content === 'string') return;
-    this.content.marks.release();
+    this.content.checkpoints.release();
     discard(this.content.bytes);
   }
 
@@ -110,7 +109,7 @@ export class ViewLog {
   /**
    * Returns the first offset from `offset` on outside all filtered ranges. Undefined if an `unusual` range comes first.
    */
-  firstUnjudged(offset: number): number | undefined {
+  firstPending(offset: number): number | undefined {
     let next = offset;
     for (
       let filteredRange = this.filteredRangeAt(next);
@@ -126,14 +125,14 @@ export class ViewLog {
   /** Returns the lowest offset from `from` up to `next` for which a reader wants a pass. */
   firstWanted(from: number, next: number): number | undefined {
     let first = next;
-    for (const { unjudged } of this.#readers)
-      if (unjudged !== undefined && unjudged >= from && unjudged < first) first = unjudged;
+    for (const { pendingFrom } of this.#readers)
+      if (pendingFrom !== undefined && pendingFrom >= from && pendingFrom < first) first = pendingFrom;
     return first < next ? first : undefined;
   }
 
   /**
-   * Notes that a pass will judge the offsets from `from` on, up to the end of `whole` or the next filtered range. Call
-   * `settle` after it. PERF: most views of a pass need all its offsets, and share `whole`.
+   * Notes that a pass will evaluate the offsets from `from` on, up to the end of `whole` or the next filtered range.
+   * Call `settle` after it. PERF: most views of a pass need all its offsets, and share `whole`.
    */
   reserve(from: number, whole: FilteredRange): FilteredRange {
     const index = this.#indexAfter(from);
@@ -168,31 +167,31 @@ export class ViewLog {
   }
 
   /**
-   * Returns the ready batches from `from` up to `next`, as far as they fit `bytesMax`. Returns `unfit` if the first of them
-   * doesn't fit, or begins before `from`.
+   * Returns the ready batches from `from` up to `next`, as far as they fit `bytesMax`. Returns `unfit` if the first of
+   * them doesn't fit, or begins before `from`.
    */
   take(from: number, next: number, bytesMax: number, marker: Marker | null): FilteredRecords | 'unfit' | undefined {
     const counts = noCounts();
     const parts: Uint8Array[] = [];
     let bytesLeft = bytesMax - (marker === null ? 0 : PROGRESS_BATCH_BYTES);
-    let last: Judged | undefined;
+    let last: EvaluatedRange | undefined;
     let lastKept = -1;
     for (let at = from; at < next;) {
       const filteredRange = this.filteredRangeAt(at);
       if (filteredRange === undefined || typeof filteredRange.content === 'string') break;
-      const judged = filteredRange.content.take(at, Math.min(next, filteredRange.next) - 1, bytesLeft, counts);
-      if (judged === undefined && last === undefined) return 'unfit';
-      if (judged === undefined) break;
-      last = judged;
-      at = judged.lastOffset + 1;
-      if (judged.bytes.length === 0) continue;
-      parts.push(judged.bytes);
-      bytesLeft -= judged.bytes.length;
-      lastKept = judged.lastKept;
+      const evaluated = filteredRange.content.take(at, Math.min(next, filteredRange.next) - 1, bytesLeft, counts);
+      if (evaluated === undefined && last === undefined) return 'unfit';
+      if (evaluated === undefined) break;
+      last = evaluated;
+      at = evaluated.lastOffset + 1;
+      if (evaluated.bytes.length === 0) continue;
+      parts.push(evaluated.bytes);
+      bytesLeft -= evaluated.bytes.length;
+      lastKept = evaluated.lastKept;
     }
     if (last === undefined) return undefined;
     const { lastOffset, leaderEpoch } = last;
-    const progress = marker !== null && lastKept < lastOffset ? last.marks.markerAfter(last, marker) : undefined;
+    const progress = marker !== null && lastKept < lastOffset ? last.checkpoints.markerAfter(last, marker) : undefined;
     if (progress !== undefined) parts.push(progress);
     // Large bytes are freed with their filtered range, and those of a reply once it is sent. So only small ones may be
     // shared.

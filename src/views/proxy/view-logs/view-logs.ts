@@ -44,7 +44,7 @@ interface Connection {
   read: ViewRead | undefined;
 }
 
-const UNTOLD =
+const RIGHTS_UNREPORTED =
   "The broker doesn't tell a client's authorized operations, so Winnow can't check its readers' permissions. Set " +
   'kafka.fetch_once = false to end the tries for ordinary views.';
 
@@ -93,17 +93,17 @@ export class ViewLogs {
 
   /**
    * Says whether Winnow's client can serve a view's base at this client's broker. After a failure it isn't tried for a
-   * while. That is short if the readers have `noOtherWay`.
+   * while. That is short if the readers have `isPrivate`.
    */
-  checkAvailability(call: FetchCall, view: StoredView, noOtherWay: boolean): 'usable' | 'failing' | 'gone' {
+  checkAvailability(call: FetchCall, view: StoredView, isPrivate: boolean): 'usable' | 'failing' | 'gone' {
     const base = this.#knownBase(call, view);
-    if (base?.use(this.#options.clock.nowMs(), noOtherWay) !== false) return 'usable';
+    if (base?.use(this.#options.clock.nowMs(), isPrivate) !== false) return 'usable';
     return base.isTopicMissing ? 'gone' : 'failing';
   }
 
   /** The broker doesn't say what its clients may read, so no reader can be let in. */
   noteUnknownRights(call: FetchCall, view: StoredView): void {
-    this.#baseOf(call, view).fallBack(UNTOLD, true);
+    this.#baseOf(call, view).fallBack(RIGHTS_UNREPORTED, true);
   }
 
   /** Begins to read partitions of views. End the read in any case. */
@@ -150,9 +150,9 @@ export class ViewLogs {
         sought.push(asked);
       }
     }
-    const turn = sought.length === 0 ? undefined : call.paceSeeks(sought);
+    const rateLimited = sought.length === 0 ? undefined : call.rateLimitSeeks(sought);
     for (const [base, { positions, replaced }] of unchecked) {
-      void Promise.resolve(turn).then(async () => {
+      void Promise.resolve(rateLimited).then(async () => {
         await checkPositions(base, positions, call.version, clock);
         // The old positions have gone along with the passes so far, so a mere check lets no reader fall behind.
         for (const position of replaced) position.leave();

@@ -1,24 +1,21 @@
 /**
- * The part of one Fetch that is answered from view logs. It waits until the Fetch is *due*, that is, ready for a reply.
+ * The part of one Fetch that is answered from view logs. It waits until the reply is due.
  *
- * | A Fetch is due once no position is being checked, and                       | because
- * |
- * |-----------------------------------------------------------------------------|----------------------------------------|
- * | its matches reach `fetch.min.bytes`                                         | the client asked for that | | a
- * position is refused or outdated                                           | it needs the error, or another attempt |
- * | a cache has records, and the reader's filter is unknown or may have changed | only a due Fetch looks the filter up
- * | | a position is at an `unusual` filtered range, whose batches are cached      | the reader runs its own filter pass
- * | | a reader that is behind has advanced, and `fetch.min.bytes` is at most 1    | the client should see the progress
- * | | its unread results are so large that filtering has paused for it            | waiting would bring nothing more
- * |
+ * The reply is due once no position is being checked, and one of these holds:
+ * - The matches reach `fetch.min.bytes`, as the client asked.
+ * - A position is refused or outdated. The reader needs the error, or another attempt.
+ * - A cache has records, and the reader's filter is unknown or may have changed. Only a due Fetch looks the filter up.
+ * - A position is at an `unusual` filtered range, whose batches are cached. The reader runs its own filter pass.
+ * - A reader that is behind has advanced, and `fetch.min.bytes` is at most 1. The client should see the progress.
+ * - The reader's unread results are so large that filtering has paused for it. Waiting would bring nothing more.
  *
  * Two rules delay a due Fetch, to avoid many small replies. For its first 2 s, a Fetch waits until a worker has
  * finished the first fetched range of each partition, unless result memory is short. In a backlog that hundreds of
  * readers share, a Fetch collects matches for up to 500 ms.
  *
  * A Fetch that isn't due ends after the client's maximum wait. That wait is meant for new records, so it is extended by
- * up to `OVERDUE_MS_MAX` while the broker or a worker *owes* a result. A result is owed in these cases:
- * - A position is being *checked*: the broker has yet to accept its offset and epoch, or its seek is rate-limited.
+ * up to `OVERDUE_MS_MAX` while the broker or a worker still owes a result:
+ * - A position is being checked: the broker has yet to accept its offset and epoch, or its seek is rate-limited.
  * - The partition has records that aren't fetched or filtered yet, no position can advance, and Winnow's client isn't
  *   throttled.
  *
@@ -26,9 +23,9 @@
  * (../fetch/gather.ts), and, once it is due, for the catalog and its own passes. If all its topics are closed or all
  * its partitions are paused, it has no `ViewRead` and waits in ../fetch/fetches.ts.
  *
- * A partition with nothing new is *quiet*: its reply has only offsets, and it skips the rest of the fetch path. A
- * partition with only a progress marker is quiet too, if it has advanced recently and either the reply carries matches
- * of other partitions or its cache has hundreds of readers.
+ * The reply for an unchanged partition has only offsets, and it skips the rest of the fetch path. A partition with only
+ * a progress marker counts as unchanged too, if it has advanced recently and either the reply carries matches of other
+ * partitions or its cache has hundreds of readers.
  *
  * Invariant: everything that a read returns was fetched before the caller checks the reader's right and filter again.
  */
@@ -46,17 +43,17 @@ import type { BatchMemory } from './batch-memory.js';
 import type { FetchPosition, PositionFetch } from './fetch-position.js';
 import type { FetchCache, FetchedRange } from './fetch-cache.js';
 import {
-  CROWD_MARKER_MS,
-  CROWD_READERS_MIN,
+  FAN_OUT_MARKER_MS,
+  FAN_OUT_READERS_MIN,
   GATHER_BYTES,
   MARKER_MS,
   OVERDUE_MS_MAX,
-  ROUND_MS_PER_REPLY,
-  ROUND_WAIT,
+  TAIL_MS_PER_REPLY,
+  TAIL_WAIT,
 } from './limits.js';
 import type { FetchReply } from './broker-client.js';
 import type { ReplyQueue } from './reply-queue.js';
-import type { Rounds } from './rounds.js';
+import type { TailFetcher } from './tail-fetcher.js';
 import type { ViewReader } from './view-reader.js';
 
 /** A partition of a view in a Fetch. */
@@ -75,7 +72,7 @@ export interface ViewAnswer extends ViewPartition {
   readonly ready: ReadyRecords | undefined;
 }
 
-export interface QuietPartition {
+export interface UnchangedPartition {
   readonly partition: ViewPartition;
   readonly offsets: FetchedPartition;
 }
@@ -122,11 +119,11 @@ export class ReadyRecords {
   }
 
   /**
-   * Returns the batches that fit in `room` bytes. Call `confirm` first. `isWholeRoom` is true if no later Fetch would
-   * have more room; if nothing fits even then, the read becomes outdated and the reader runs its own pass.
+   * Returns the batches that fit in `bytesMax` bytes. Call `confirm` first. `isFullLimit` is true if no later Fetch
+   * would have a higher limit; if nothing fits even then, the read becomes outdated and the reader runs its own pass.
    */
-  take(room: number, isWholeRoom: boolean, marker: Marker | null): FilteredRecords | undefined {
-    const taken = this.#member.position.take(this.reach, room, isWholeRoom, marker);
+  take(bytesMax: number, isFullLimit: boolean, marker: Marker | null): FilteredRecords | undefined {
+    const taken = this.#member.position.take(this.reach, bytesMax, isFullLimit, marker);
     if (taken !== 'unfit') return taken;
     this.#read.noteOutdated();
     return undefined;
@@ -260,7 +257,7 @@ export class ViewRead implements PositionFetch {
     const { state, reach, base } = position;
     const cache = state.is === 'reading' ? state.cache : undefined;
     if (cache?.fetchedRangeAt(reach) !== undefined)
-      return this.#options.fetchFilter.memory.needsRest ? 'result memory' : 'filtering';
+      return this.#options.fetchFilter.memory.hasBackpressure ? 'result memory' : 'filtering';
     if (base.brokerClient.isThrottled || base.brokerClient.holdsBacklogs) return 'login throttled';
     if (cache === undefined) return state.is === 'checking' ? 'checking offset' : 'login failed';
     if (this.#memory.isFull) return 'batch memory';
@@ -296,15 +293,15 @@ export class ViewRead implements PositionFetch {
   }
 
   /** Ends the wait and returns the results. A partition that is in neither list gets neither records nor offsets. */
-  answers(): { answers: ViewAnswer[]; quiet: QuietPartition[] } {
+  answers(): { answers: ViewAnswer[]; unchanged: UnchangedPartition[] } {
     const { policies, settings, clock } = this.#options;
     const catalog = policies.lastKafkaTopics(settings.stream);
     const nowMs = clock.nowMs();
     const hasMatches = this.#members.some(({ position }) => position.matchBytes > 0);
     const markerMs = hasMatches ? this.#markerMs : -Infinity;
     const answers: ViewAnswer[] = [];
-    const quiet: QuietPartition[] = [];
-    let rounds: Rounds | undefined;
+    const unchanged: UnchangedPartition[] = [];
+    let tailFetcher: TailFetcher | undefined;
     this.#phase = 'answered';
     for (const member of this.#members) {
       const { key, asked, sent, view } = member.partition;
@@ -327,14 +324,14 @@ export class ViewRead implements PositionFetch {
       if (state.is !== 'reading') continue;
       const { cache } = state;
       const { offsets, leaderEpoch, answeredAtMs } = cache;
-      const markedSinceMs = nowMs - (cache.readers.size >= CROWD_READERS_MIN ? CROWD_MARKER_MS : markerMs);
+      const markedSinceMs = nowMs - (cache.readers.size >= FAN_OUT_READERS_MIN ? FAN_OUT_MARKER_MS : markerMs);
       const hasNoNews =
         offset >= cache.end ||
         (reach > offset && member.position.mayDeferMarker(markedSinceMs) && !member.reader.isOlderThan(catalog, view));
-      // A partition isn't quiet if the cache's offsets are stale, or if the connection skipped a rejected range (`sent
-      // !== asked`), which `FetchServing` has to confirm.
+      // A partition isn't unchanged if the cache's offsets are stale, or if the connection skipped a rejected range
+      // (`sent !== asked`), which `FetchServing` has to confirm.
       if (hasNoNews && nowMs - answeredAtMs < LOG_END_CHECK_AFTER_MS && sent === asked) {
-        quiet.push({ partition: member.partition, offsets });
+        unchanged.push({ partition: member.partition, offsets });
         continue;
       }
       const hasOwnPass = ownPassAt !== undefined && this.#holdFetchedRange(cache, offset);
@@ -342,12 +339,12 @@ export class ViewRead implements PositionFetch {
       const fetched = own === undefined ? offsets : { ...offsets, records: own.records, aborted: own.aborted };
       const mayMove =
         ownPassAt === undefined && (reach > offset || (member.position.view === undefined && offset < cache.end));
-      if (mayMove) rounds ??= state.source.rounds;
+      if (mayMove) tailFetcher ??= state.source.tailFetcher;
       const ready = mayMove ? new ReadyRecords(this, member, cache, catalog?.viewNamed(view.name)) : undefined;
       answers.push({ key, asked, sent, view, fetched, leaderEpoch, answeredAtMs, ready });
     }
-    if (hasMatches) rounds?.noteReply(this.#call.disconnected, this.#members.length);
-    return { answers, quiet };
+    if (hasMatches) tailFetcher?.noteReply(this.#call.disconnected, this.#members.length);
+    return { answers, unchanged };
   }
 
   /** Releases the held batches. Call it once the reply is built or abandoned. */
@@ -363,19 +360,19 @@ export class ViewRead implements PositionFetch {
    * True while the Fetch should collect more matches, because `readers` are many and share a backlog. Starts a timer.
    */
   #waitsForMoreMatches(readers: number, bytes: number): boolean {
-    if (readers < CROWD_READERS_MIN || bytes >= GATHER_BYTES || this.#hasGathered) return false;
-    if (this.#options.fetchFilter.memory.needsRest) return false;
+    if (readers < FAN_OUT_READERS_MIN || bytes >= GATHER_BYTES || this.#hasGathered) return false;
+    if (this.#options.fetchFilter.memory.hasBackpressure) return false;
     const end = (): void => {
       this.#hasGathered = true;
       this.checkIfDue();
     };
-    this.#gatherTimer ??= setTimeout(end, Math.min(readers * ROUND_MS_PER_REPLY, ROUND_WAIT.waitMs));
+    this.#gatherTimer ??= setTimeout(end, Math.min(readers * TAIL_MS_PER_REPLY, TAIL_WAIT.waitMs));
     return true;
   }
 
   #mayWaitForWorker(): boolean {
     const { clock, fetchFilter } = this.#options;
-    return clock.nowMs() - this.#startedAtMs < FETCH_FILTER_MS_MAX && !fetchFilter.memory.needsRest;
+    return clock.nowMs() - this.#startedAtMs < FETCH_FILTER_MS_MAX && !fetchFilter.memory.hasBackpressure;
   }
 
   /** Keeps the batches at `offset` in memory for the reader's own pass. Returns false if they aren't cached. */

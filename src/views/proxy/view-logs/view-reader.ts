@@ -79,9 +79,9 @@ export class ViewReader implements PositionOwner {
   bytesAhead(nowMs: number): number {
     let bytes = 0;
     for (const position of this.#positions.values()) {
-      const { state, unjudged } = position;
-      if (state.is !== 'reading' || unjudged === undefined || !position.isActive(nowMs)) continue;
-      let fetchedRange = state.cache.fetchedRangeAt(unjudged);
+      const { state, pendingFrom } = position;
+      if (state.is !== 'reading' || pendingFrom === undefined || !position.isActive(nowMs)) continue;
+      let fetchedRange = state.cache.fetchedRangeAt(pendingFrom);
       for (
         let count = 0;
         fetchedRange !== undefined && count < FETCHED_RANGES_AHEAD;

@@ -1,5 +1,5 @@
 /**
- * Checks with the broker that the *bases* (source topics) of views still exist, with the same topic ids.
+ * Checks with the broker that the bases of views still exist, with the same topic ids.
  *
  * Invariant: Winnow's own Kafka client looks up the base of a private view only after the broker has described that
  * view on the user's connection, which proves the user's right. The user never sees an error that Winnow's client got.

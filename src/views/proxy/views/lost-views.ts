@@ -1,5 +1,5 @@
 /**
- * Detects *lost views*: the empty placeholder topics of views that the catalog doesn't have, as after a start with
+ * Detects lost views: the empty placeholder topics of views that the catalog doesn't have, as after a start with
  * another catalog or a restore of an older one (docs/contract/kafka-progress.md "Lost views"). Passing on the broker's
  * answers for such an empty topic would reset consumers to offset 0.
  *

@@ -22,7 +22,7 @@ import {
 import { isAuthorized } from '../../../connectors/kafka/protocol/operations.js';
 import type { GraceViews } from '../../../server/run/groups/catalog-grace.js';
 import { LOOKUP_BYTES_MAX, RIGHTS_TRUSTED_MS } from '../limits.js';
-import type { NamedPartition } from '../pace.js';
+import type { NamedPartition } from '../rate-limiter.js';
 import type { Request } from '../request.js';
 import { findBases, forbiddenBase, type FoundBase, TRY_AGAIN, type ViewCall } from './bases.js';
 import { mayMislead } from './lost-views.js';

@@ -1,7 +1,7 @@
 /**
- * Answers DescribeConfigs for views with the settings of their bases (source topics). A view's own placeholder topic
- * has a *lock*, a setting that refuses all writes, and MirrorMaker would copy that to its target topic. A request for
- * only `VIEW_MARK` tells Winnow's own client which topics are views.
+ * Answers DescribeConfigs for views with the settings of their bases (source topics). A view's own placeholder topic is
+ * locked by a setting that refuses all writes, and MirrorMaker would copy that to its target topic. A request for only
+ * `VIEW_MARK` tells Winnow's own client which topics are views.
  */
 import type { KafkaTopics } from '../../../server/catalog/views/views.js';
 import {

@@ -1,7 +1,6 @@
 /**
- * One *pass*: runs a set of filters over the fetched Kafka batches of a partition, in a worker, with the same compiled
- * program and cursor as a scan. The *owner* is the filter whose reader waits for the pass, if any. The other filters
- * are *sharers*, whose results are cached. A *turn* is one worker task, and pass-place.ts explains *marks*.
+ * One pass: runs a set of filters over the fetched Kafka batches of a partition, in a worker, with the same compiled
+ * program and cursor as a scan.
  *
  * Invariant: every checksum is verified, because the new batches get new checksums, which would hide corruption.
  */
@@ -26,15 +25,15 @@ import {
   type OwnerTerms,
   NO_RECORD,
 } from './fetch-task.js';
-import { type PassJob, PassProgress } from './pass-place.js';
+import { type PassJob, PassProgress } from './pass-progress.js';
 import { packResults } from './pass-reply.js';
 import type { ViewPassResult } from './view-task.js';
 
-/** What the passes of one turn share. */
-export interface PassTurn {
+/** What the passes of one task share. */
+export interface TaskContext {
   readonly control: SliceControl;
   readonly clock: Clock;
-  /** True once the turn has run so long that the remaining sharers are stopped, even in the middle of a record. */
+  /** True once the task has run so long that the remaining sharers are stopped, even in the middle of a record. */
   isOverdue(nowMs: number): boolean;
   /** How long the thread was descheduled, as under a CPU limit or in a frozen VM. It isn't blamed on any filter. */
   idleMs(): number;
@@ -62,13 +61,19 @@ export class FetchPass {
   private readonly compiler: ScanCompiler;
   private readonly program: Program;
   private readonly control: SliceControl;
-  private readonly turn: PassTurn;
+  private readonly context: TaskContext;
   /** The first acquired range that doesn't end before the current record. */
   private range = 0;
   /** True while no filter is a candidate for the records being read. */
   private isQuiet = false;
 
-  constructor(job: PassJob, compiler: ScanCompiler, compiled: CompiledFilterSet, cursor: FrameCursor, turn: PassTurn) {
+  constructor(
+    job: PassJob,
+    compiler: ScanCompiler,
+    compiled: CompiledFilterSet,
+    cursor: FrameCursor,
+    context: TaskContext,
+  ) {
     const { program } = compiled;
     this.cursor = cursor;
     this.progress = new PassProgress(job, cursor);
@@ -78,8 +83,8 @@ export class FetchPass {
     this.program = program;
     this.program.topic = job.topic;
     this.program.partition = job.partition;
-    this.control = turn.control;
-    this.turn = turn;
+    this.control = context.control;
+    this.context = context;
     for (let filter = 0; filter < program.count; filter += 1) program.setActive(filter, false);
     for (const filter of job.filters) program.setActive(filter, true);
     this.owner = job.owner && this.batcherOf(job.filters[0]!, job.owner);
@@ -89,14 +94,14 @@ export class FetchPass {
 
   run(): void {
     const { control, job } = this;
-    const { clock } = this.turn;
+    const { clock } = this.context;
     const [startedAtMs, bytesBefore, workBefore] = [clock.nowMs(), control.bytes, control.work];
     this.end = this.walk();
     this.work = control.work - workBefore;
-    this.progress.mark();
+    this.progress.checkpoint();
     const passMs = clock.nowMs() - startedAtMs;
     if (passMs <= SLOW_PASS_MS) return;
-    const idleMs = this.turn.idleMs();
+    const idleMs = this.context.idleMs();
     this.slow = job.filters.flatMap((filter, index) => {
       const batcher = this.batchers[filter];
       const tookMs = (job.filters.length === 1 ? passMs : (batcher?.tookMs ?? 0)) - idleMs;
@@ -108,7 +113,7 @@ export class FetchPass {
   reply(): FetchPassReply {
     const { end, slow, work } = this;
     const results = this.job.filters.map((filter) => this.ended(this.batcherOf(filter)));
-    const { bytes, cells, leftOut, starts } = packResults(this.progress.marks, results);
+    const { bytes, cells, leftOut, starts } = packResults(this.progress.checkpoints, results);
     return {
       bytes,
       cells,
@@ -126,7 +131,7 @@ export class FetchPass {
       const batcher = this.batchers[filter];
       return batcher === undefined || batcher.hasRejectedAll ? undefined : this.ended(batcher);
     });
-    return { hasEnded: this.end !== null, marks: this.progress.marks, results, slow: this.slow };
+    return { hasEnded: this.end !== null, checkpoints: this.progress.checkpoints, results, slow: this.slow };
   }
 
   /**
@@ -157,33 +162,33 @@ export class FetchPass {
   }
 
   private ended(batcher: FilterBatcher): FilterBatcher {
-    batcher.step(this.cursor.reachedOffset);
+    batcher.section(this.cursor.reachedOffset);
     return batcher;
   }
 
-  /** Returns null if there is more to do in another turn. It always gets past one record or batch, or ends. */
+  /** Returns null if there is more to do in another task. It always gets past one record or batch, or ends. */
   private walk(): FetchPassEnd | null {
     const { cursor, control, owner, progress } = this;
-    const caution = this.job.owner?.caution;
-    const isPlain = this.job.acquired === undefined && caution === undefined;
+    const probe = this.job.owner?.probe;
+    const isPlain = this.job.acquired === undefined && probe === undefined;
     this.open();
-    if (caution !== undefined) cursor.prefilter = null;
+    if (probe !== undefined) cursor.prefilter = null;
     let end: FetchPassEnd | null = null;
     do {
-      if (cursor.leftInBatch === 0) progress.mark();
-      const maySkip = isPlain && !progress.hasCutsLeft && (this.isQuiet || cursor.rows.isNextRuledOut);
+      if (cursor.leftInBatch === 0) progress.checkpoint();
+      const maySkip = isPlain && !progress.hasBoundariesLeft && (this.isQuiet || cursor.rows.isNextRuledOut);
       if (maySkip && this.skipRejected()) continue;
       const status = cursor.next();
       if (status === CURSOR_FRAME) {
-        if (caution === undefined) this.examine();
-        else this.examineWith(caution);
+        if (probe === undefined) this.examine();
+        else this.examineWith(probe);
         if (owner !== undefined) end = owner.end;
         else if (this.running === 0) end = {};
       } else if (status === CURSOR_SKIPPED) {
-        progress.mark();
+        progress.checkpoint();
         control.noteSkip();
       } else if (status === CURSOR_DAMAGED && cursor.fault === 'unpacked_size' && owner && !this.job.acquired) {
-        progress.mark();
+        progress.checkpoint();
         return owner.takeOversized();
       } else {
         end = status === CURSOR_DAMAGED ? { damage: cursor.fault } : {};
@@ -199,10 +204,10 @@ export class FetchPass {
 
   /** True to go on past the time limit. A pass without an owner ends between batches, where readers can join it. */
   private finishesBatch(): boolean {
-    const { turn, cursor } = this;
-    // Outside a run of batches, `leftInBatch` is infinite, and only the last mark shows that a batch has ended.
+    const { context, cursor } = this;
+    // Outside a run of batches, `leftInBatch` is infinite, and only the last checkpoint shows that a batch has ended.
     const isInBatch = cursor.leftInBatch > 0 && cursor.reachedOffset > this.progress.lastOffset;
-    return this.owner === undefined && isInBatch && !turn.isOverdue(turn.clock.nowMs());
+    return this.owner === undefined && isInBatch && !context.isOverdue(context.clock.nowMs());
   }
 
   /**
@@ -240,8 +245,13 @@ export class FetchPass {
     };
     const reader = kafkaReader(aborted.length === 0 ? options : { ...options, aborted });
     // An ordinal above 0 tells the cursor that the first batch may begin below `from`.
-    const mark = { position: 0, ordinal: 1, previousOffset: from - 1 };
-    this.cursor.open(inlineSource(records), reader, { lastOffset: Infinity, mayBeTorn: false, wantedFrom: from }, mark);
+    const checkpoint = { position: 0, ordinal: 1, previousOffset: from - 1 };
+    this.cursor.open(
+      inlineSource(records),
+      reader,
+      { lastOffset: Infinity, mayBeTorn: false, wantedFrom: from },
+      checkpoint,
+    );
     this.cursor.prefilter = this.program.prefilterFor(this.job.filters);
     // A pass may end at any batch.
     this.cursor.readAheadBytes = 0;
@@ -253,7 +263,7 @@ export class FetchPass {
     const frameBytes = frame.frameEnd - frame.frameStart;
     control.countFrames(frameBytes);
     if (!this.isWanted(frame.offset)) return;
-    this.progress.markCuts(frame.offset);
+    this.progress.checkpointBoundaries(frame.offset);
     this.begin();
     const count = program.select();
     this.isQuiet = count === 0;
@@ -266,7 +276,7 @@ export class FetchPass {
    * Like `examine`, after a worker was killed on these batches. It publishes the current offset and checks the time
    * after each record, so another kill can be blamed on one record.
    */
-  private examineWith({ judging, givenUp }: CostlyRecordProbe): void {
+  private examineWith({ currentOffset, givenUp }: CostlyRecordProbe): void {
     const { offset } = this.cursor.frame;
     this.control.noteSkip();
     if (givenUp.includes(offset) && this.isWanted(offset)) {
@@ -275,21 +285,21 @@ export class FetchPass {
       // Reply now: the next record may get the worker killed too, and this progress would be lost.
       return this.control.endSlice();
     }
-    judging[0] = offset;
+    currentOffset[0] = offset;
     this.examine();
-    judging[0] = NO_RECORD;
+    currentOffset[0] = NO_RECORD;
   }
 
   /** Evaluates the filters that may match the record. A shared pass times each, to tell which filter is slow. */
   private evaluate(count: number, frameBytes: number): void {
-    const { program, control, turn } = this;
-    const { clock } = turn;
+    const { program, control, context } = this;
+    const { clock } = context;
     const isShared = this.job.filters.length > 1;
     let beforeMs = isShared ? clock.nowMs() : 0;
     for (let at = 0; at < count; at += 1) {
       const filter = program.candidates[at]!;
       const batcher = this.batcherOf(filter);
-      if (control.isEnded && batcher !== this.owner && turn.isOverdue(beforeMs)) batcher.stop({});
+      if (control.isEnded && batcher !== this.owner && context.isOverdue(beforeMs)) batcher.stop({});
       else batcher.take(program.evaluate(filter));
       if (batcher.end !== null) {
         program.setActive(filter, false);
@@ -301,7 +311,7 @@ export class FetchPass {
       batcher.tookMs += nowMs - beforeMs;
       beforeMs = nowMs;
       // Neither its size nor `work` tells how long a record takes to rewrite.
-      if (turn.isOverdue(nowMs)) control.endSlice();
+      if (context.isOverdue(nowMs)) control.endSlice();
     }
   }
 

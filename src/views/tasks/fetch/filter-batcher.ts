@@ -1,12 +1,12 @@
 /**
  * Builds the output Kafka batches of one filter in a fetch, as `FilterPager` builds the pages of a scan. It keeps what
- * the filter's `Output` delivers, up to a byte limit. It also records *steps*: the filter's counters at a *mark*, which
- * is a checkpoint at the end of a fetched batch (fetch-task.ts). A step has these states:
+ * the filter's `Output` delivers, up to a byte limit. It also records the sections of that output, with the filter's
+ * counters (fetch-task.ts). A section has these states:
  *
- *   no step ──a record is kept or left out──► open ──a mark──► ended
- *                                              ▲ │ a mark, and its batch wants more
- *                       a record that can join │ ▼
- *                                             paused ──any other record, or the end of the pass──► ended at that mark
+ *   none ──a record is kept or left out──► open ──a checkpoint──► ended
+ *                                          ▲ │ a checkpoint, and its batch wants more
+ *                   a record that can join │ ▼
+ *                                         paused ──any other record, or the end of the pass──► ended at that checkpoint
  */
 import { VIEW_FAULTS_MAX } from '../../../core/limits/broker-limits.js';
 import { AUTO_PACKED_BYTES_MIN, JOINED_SPAN_BYTES_MAX } from '../../../core/limits/fetch-filter-limits.js';
@@ -28,8 +28,14 @@ import {
 import { FilteredBatches, recordsFrom } from '../../../engine/segment/kafka/filtered-batches.js';
 import type { RecordFault } from '../../../engine/source/log-chunk.js';
 import type { Output } from '../../../engine/scan/output.js';
-import { type FetchPassEnd, type OwnerTerms, MARK_CELLS, MARK_LAST_OFFSET, MARK_STORED_BYTES } from './fetch-task.js';
-import type { PassProgress } from './pass-place.js';
+import {
+  type FetchPassEnd,
+  type OwnerTerms,
+  CHECKPOINT_CELLS,
+  CHECKPOINT_LAST_OFFSET,
+  CHECKPOINT_STORED_BYTES,
+} from './fetch-task.js';
+import type { PassProgress } from './pass-progress.js';
 import type { FilterResults } from './pass-reply.js';
 
 const NONE = -1;
@@ -43,15 +49,15 @@ export class FilterBatcher implements FilterResults {
   faults: RecordFault[] | undefined;
   readonly output: Output;
   readonly batches: FilteredBatches;
-  readonly steps: number[] = [];
+  readonly sections: number[] = [];
   readonly leftOut: number[] = [];
   private readonly progress: PassProgress;
   /** Undefined unless this filter is the pass's owner, whose reader waits for the result. */
   private readonly terms: OwnerTerms | undefined;
-  /** Where the last step ended. */
+  /** Where the last section ended. */
   private lastOffset: number;
   private leftOutBefore = 0;
-  /** STEP_FROM of the step that is open or paused, and the mark at which it is paused. */
+  /** SECTION_FROM of the section that is open or paused, and the checkpoint at which it is paused. */
   private from = NONE;
   private pausedAt = NONE;
   private lastKept = -1;
@@ -71,9 +77,12 @@ export class FilterBatcher implements FilterResults {
     return this.batches.bytes;
   }
 
-  /** True if the filter has rejected every record up to the last mark, and none with a reason that must be counted. */
+  /**
+   * True if the filter has rejected every record up to the last checkpoint, and none with a reason that must be
+   * counted.
+   */
   get hasRejectedAll(): boolean {
-    return this.end === null && this.steps.length === 0 && this.from === NONE;
+    return this.end === null && this.sections.length === 0 && this.from === NONE;
   }
 
   /** Handles the current record. */
@@ -87,7 +96,7 @@ export class FilterBatcher implements FilterResults {
     if (fate === 'pass') return this.deliver();
     if (fate === 'reject') return;
     const { reason } = this.output;
-    // Stop even if the offset may be skipped: once its schema is known, the record may turn out to be a match.
+    // Stop even if the offset may be skipped: once its schema is known, the record may task out to be a match.
     if (reason === SCHEMA_PENDING) return this.stop({ wanted: [] });
     if (this.terms?.listsFaults === true) {
       (this.faults ??= []).push({ offset: frame.offset, reason: REASON_NAMES[reason] });
@@ -121,13 +130,13 @@ export class FilterBatcher implements FilterResults {
     if (terms?.listsFaults === true) {
       const listed = Math.min(last + 1 - first, VIEW_FAULTS_MAX);
       for (let at = 0; at < listed; at++) (this.faults ??= []).push({ offset: first + at, reason: 'too_large' });
-      this.step(first + listed - 1);
+      this.section(first + listed - 1);
     } else if (terms?.skips.includes(first) || (count === 1 && this.output.dropsTooLarge)) {
       this.drop(TOO_LARGE, count);
-      this.step(last, progress.examined + count);
+      this.section(last, progress.examined + count);
     } else {
       const detail = `the batch with the offsets ${first} to ${last} is too large to decompress`;
-      this.step(first - 1);
+      this.section(first - 1);
       this.end = { fault: { offset: first, reason: OVERSIZED_BATCH, detail } };
     }
     return this.end;
@@ -135,55 +144,55 @@ export class FilterBatcher implements FilterResults {
 
   /** Ends before the current record. */
   stop(end: FetchPassEnd): void {
-    this.step(this.progress.cursor.frame.offset - 1);
+    this.section(this.progress.cursor.frame.offset - 1);
     this.end = end;
   }
 
-  /** Ends a step at `lastOffset`. */
-  step(lastOffset: number, examined: number = this.progress.examined): void {
-    if (this.pausedAt !== NONE) this.stepAtMark(this.pausedAt);
+  /** Ends a section at `lastOffset`. */
+  section(lastOffset: number, examined: number = this.progress.examined): void {
+    if (this.pausedAt !== NONE) this.endSectionAtCheckpoint(this.pausedAt);
     if (this.end !== null || lastOffset <= this.lastOffset) return;
-    this.progress.writeMark(this.steps, lastOffset, examined);
-    this.finishStep();
+    this.progress.writeCheckpoint(this.sections, lastOffset, examined);
+    this.finishSection();
   }
 
-  noteMark(mark: number): void {
+  noteCheckpoint(checkpoint: number): void {
     if (this.from === NONE) return;
-    if (this.batches.wantsMore) this.pausedAt = mark;
-    else this.stepAtMark(mark);
+    if (this.batches.wantsMore) this.pausedAt = checkpoint;
+    else this.endSectionAtCheckpoint(checkpoint);
   }
 
-  private stepAtMark(mark: number): void {
-    this.progress.copyMark(this.steps, mark);
-    this.finishStep();
+  private endSectionAtCheckpoint(checkpoint: number): void {
+    this.progress.copyCheckpoint(this.sections, checkpoint);
+    this.finishSection();
   }
 
-  /** Makes a step of the mark at the end of `steps`. */
-  private finishStep(): void {
-    const { steps, batches } = this;
-    const mark = steps.length - MARK_CELLS;
-    this.lastOffset = steps[mark + MARK_LAST_OFFSET]!;
-    batches.close(steps[mark + MARK_STORED_BYTES]!);
-    steps.push(batches.length, this.lastKept, this.matched, this.unevaluated, this.dropped, this.leftOut.length);
-    steps.push(this.from === NONE ? this.lastOffset : this.from);
+  /** Completes the section whose checkpoint is at the end of `sections`. */
+  private finishSection(): void {
+    const { sections, batches } = this;
+    const checkpoint = sections.length - CHECKPOINT_CELLS;
+    this.lastOffset = sections[checkpoint + CHECKPOINT_LAST_OFFSET]!;
+    batches.close(sections[checkpoint + CHECKPOINT_STORED_BYTES]!);
+    sections.push(batches.length, this.lastKept, this.matched, this.unevaluated, this.dropped, this.leftOut.length);
+    sections.push(this.from === NONE ? this.lastOffset : this.from);
     this.leftOutBefore = this.leftOut.length;
     this.from = this.pausedAt = NONE;
   }
 
-  /** Makes the current record part of a step. Count it only afterwards, because the step before may end here. */
+  /** Makes the current record part of a section. Count it only afterwards, because the section before may end here. */
   private open(): void {
     const { progress } = this;
     if (this.from !== NONE && this.pausedAt === NONE) return;
-    if (this.pausedAt !== NONE && !this.canJoin()) this.stepAtMark(this.pausedAt);
+    if (this.pausedAt !== NONE && !this.canJoin()) this.endSectionAtCheckpoint(this.pausedAt);
     if (this.from === NONE) this.from = Math.max(progress.lastOffset, this.lastOffset) + 1;
     this.pausedAt = NONE;
     progress.opened.push(this);
   }
 
   private canJoin(): boolean {
-    const { job, cursor, lastCut } = this.progress;
+    const { job, cursor, lastBoundary } = this.progress;
     const spanMax = job.owner === undefined ? Infinity : JOINED_SPAN_BYTES_MAX;
-    return lastCut <= this.from && this.batches.canJoin(cursor.framePosition, spanMax);
+    return lastBoundary <= this.from && this.batches.canJoin(cursor.framePosition, spanMax);
   }
 
   private leaveOut(reason: Reason, count = 1): void {
@@ -203,27 +212,30 @@ export class FilterBatcher implements FilterResults {
   private deliver(): void {
     const { batches, terms, progress, output } = this;
     const { frameStart, frameEnd, offset } = output.frame;
-    const room = terms?.ownerBytesMax ?? Infinity;
+    const bytesMax = terms?.ownerBytesMax ?? Infinity;
     const mustKeep = terms?.isFirst === true && batches.length === 0;
-    if (!mustKeep && !this.tryToFit(frameEnd - frameStart, room)) return this.stop({});
-    if (terms === undefined && !progress.countSharerBytes(frameEnd - frameStart)) return this.stop({});
-    if (batches.isTooFar(offset)) this.step(offset - 1);
+    if (!mustKeep && !this.tryToFit(frameEnd - frameStart, bytesMax)) return this.stop({});
+    if (terms === undefined && !progress.countCachedBytes(frameEnd - frameStart)) return this.stop({});
+    if (batches.isTooFar(offset)) this.section(offset - 1);
     this.open();
     batches.add(output.bytes, frameStart, frameEnd, progress.cursor.framePosition, output.isAsStored);
     this.lastKept = offset;
     this.matched += 1;
     if (output.reason !== NO_REASON) this.unevaluated += 1;
-    if (batches.length <= room) return;
+    if (batches.length <= bytesMax) return;
     // Not even a control batch fits after this record.
-    this.step(offset, progress.examined + 1);
+    this.section(offset, progress.examined + 1);
     this.end = {};
   }
 
-  /** Returns true if the current record fits in `room` bytes. If not, it first closes and compresses a large batch. */
-  private tryToFit(frameBytes: number, room: number): boolean {
+  /**
+   * Returns true if the current record fits in `bytesMax` bytes. If not, it first closes and compresses a large batch.
+   */
+  private tryToFit(frameBytes: number, bytesMax: number): boolean {
     const { batches } = this;
-    if (batches.lengthWith(frameBytes) <= room) return true;
-    if (batches.packableBytes >= Math.max(room / 4, AUTO_PACKED_BYTES_MIN)) this.step(this.output.frame.offset - 1);
-    return batches.lengthWith(frameBytes) <= room;
+    if (batches.lengthWith(frameBytes) <= bytesMax) return true;
+    if (batches.packableBytes >= Math.max(bytesMax / 4, AUTO_PACKED_BYTES_MIN))
+      this.section(this.output.frame.offset - 1);
+    return batches.lengthWith(frameBytes) <= bytesMax;
   }
 }

@@ -1,18 +1,18 @@
 /**
- * The worker task that fills view logs (the caches of views' filtered batches), and its reply. One fetch yields dozens
- * of passes with a few records each, and every object or array takes microseconds to pass between threads. So
- * partitions share a job, and all passes share one reply. fetch-task.ts explains passes, marks, steps and pairs.
+ * The worker task that fills view logs, and its reply. One fetch yields dozens of passes with a few records each, and
+ * every object or array takes microseconds to pass between threads. So partitions share a job, and all passes share one
+ * reply. fetch-task.ts has the cells of checkpoints and sections.
  *
  *   cells  = pass*
- *   pass   = has ended (0 or 1), cells of marks, results, mark*, result*
- *   result = the filter's place in the job, cells of steps, cells of pairs, bytes, step*, pair*
+ *   pass   = has ended (0 or 1), cells of checkpoints, results, checkpoint*, result*
+ *   result = the filter's place in the job, cells of sections, cells of pairs, bytes, section*, pair*
  *
- * A filter without a result has rejected every record up to the last mark, and so costs nothing.
+ * A filter without a result has rejected every record up to the last checkpoint, and so costs nothing.
  */
 import type { Problem } from '../../../core/error-codes.js';
 import { FETCH_TRANSFER_BYTES_MIN } from '../../../core/limits/fetch-filter-limits.js';
 import type { FetchJob, FetchPassReply, FetchTask, FetchTaskReply } from './fetch-task.js';
-import type { PassJob } from './pass-place.js';
+import type { PassJob } from './pass-progress.js';
 import type { FilterResults } from './pass-reply.js';
 
 declare module '../../../engine/scan/task.js' {
@@ -21,7 +21,7 @@ declare module '../../../engine/scan/task.js' {
   }
 }
 
-/** One turn of filling the proxy's view logs. */
+/** Fills the proxy's view logs. */
 export interface ViewTask extends Omit<FetchTask, 'kind' | 'jobs'> {
   readonly kind: 'views';
   readonly jobs: readonly ViewJob[];
@@ -31,19 +31,20 @@ export interface ViewTask extends Omit<FetchTask, 'kind' | 'jobs'> {
 
 /** Passes that run the same filters over several partitions of a topic. All results go to the cache. */
 export interface ViewJob extends Pick<FetchJob, 'scanKey' | 'spec' | 'filters' | 'topic' | 'compression'> {
-  /** `aborted` and `cuts` are left out if they are empty. */
-  readonly parts: (Pick<FetchJob, 'partition' | 'records' | 'from'> & Partial<Pick<PassJob, 'aborted' | 'cuts'>>)[];
+  /** `aborted` and `boundaries` are left out if they are empty. */
+  readonly parts: (Pick<FetchJob, 'partition' | 'records' | 'from'> &
+    Partial<Pick<PassJob, 'aborted' | 'boundaries'>>)[];
 }
 
 export interface ViewPassResult extends Pick<FetchPassReply, 'slow'> {
   /** False if the pass only reached the task's time limit or byte limit. */
   readonly hasEnded: boolean;
-  readonly marks: ArrayLike<number>;
+  readonly checkpoints: ArrayLike<number>;
   /** By the filter's index in the job. */
   readonly results: readonly (FilterResults | undefined)[];
 }
 
-/** There is one for each part that the turn got to. That is at least the first. */
+/** There is one for each part that the task got to. That is at least the first. */
 export type ViewPassReply = ViewPassResult | { readonly problem: Problem };
 
 export interface ViewTaskReply extends Pick<FetchTaskReply, 'spentMs'> {
@@ -84,17 +85,17 @@ export class ViewReplyWriter {
       this.#notes.set(number, pass);
       return this.#addCells([0, 0, 0]);
     }
-    const { hasEnded, marks, results, slow } = pass;
+    const { hasEnded, checkpoints, results, slow } = pass;
     if (slow.length > 0) this.#notes.set(number, { slow });
-    this.#addCells([Number(hasEnded), marks.length, 0]);
+    this.#addCells([Number(hasEnded), checkpoints.length, 0]);
     const countAt = this.#cellCount - 1;
-    this.#addCells(marks);
+    this.#addCells(checkpoints);
     for (let index = 0; index < results.length; index++) {
       if (results[index] === undefined) continue;
-      const { bytes, steps, leftOut } = results[index]!;
+      const { bytes, sections, leftOut } = results[index]!;
       cellMemory[countAt]! += 1;
-      this.#addCells([index, steps.length, leftOut.length, bytes.length]);
-      this.#addCells(steps);
+      this.#addCells([index, sections.length, leftOut.length, bytes.length]);
+      this.#addCells(sections);
       if (leftOut.length > 0) this.#addCells(leftOut);
       this.#addBytes(bytes);
     }
@@ -148,22 +149,24 @@ export function readViewReply({ cells, small, large, notes }: ViewTaskReply): Vi
   };
   while (at < cells.length) {
     const hasEnded = cells[at++] === 1;
-    const markCells = cells[at++]!;
+    const checkpointCells = cells[at++]!;
     const resultCount = cells[at++]!;
-    const marks = take(markCells);
+    const checkpoints = take(checkpointCells);
     const results: FilterResults[] = [];
     for (let left = resultCount; left > 0; left--) {
       const index = cells[at++]!;
-      const stepCells = cells[at++]!;
+      const sectionCells = cells[at++]!;
       const pairCells = cells[at++]!;
       results[index] = {
         bytes: takeBytes(cells[at++]!),
-        steps: take(stepCells),
+        sections: take(sectionCells),
         leftOut: takeFew(pairCells),
       };
     }
     const note = notes.get(passes.length);
-    passes.push(note !== undefined && 'problem' in note ? note : { hasEnded, marks, results, slow: note?.slow ?? [] });
+    passes.push(
+      note !== undefined && 'problem' in note ? note : { hasEnded, checkpoints, results, slow: note?.slow ?? [] },
+    );
   }
   return passes;
 }

@@ -4,7 +4,7 @@ import type { StoredView } from '../../../../src/server/catalog/views/view.js';
 import type { ReadRight } from '../../../../src/views/proxy/exchange.js';
 import { gate, passGate, type Route } from '../../../../src/views/proxy/fetch/gate.js';
 
-const RIGHTS = ['granted', 'denied', 'untold', 'no topic', undefined] as const;
+const RIGHTS = ['granted', 'denied', 'unreported', 'no topic', undefined] as const;
 const SETTINGS = { private_bases: ['orders'] };
 
 function routeOf(more: Partial<StoredView>, topic = 'orders'): Route {
@@ -14,7 +14,7 @@ function routeOf(more: Partial<StoredView>, topic = 'orders'): Route {
 
 function outcomesOf(route: Route): string[] {
   return RIGHTS.map((right) => gate(route, right, SETTINGS)).map((one) =>
-    one.is === 'open' ? one.way : one.why.reason,
+    one.is === 'open' ? one.mode : one.why.reason,
   );
 }
 
@@ -33,7 +33,7 @@ test.each<[string, Route, string[]]>([
     { is: 'open', reader: { is: 'group', group: 'g' }, topic: 't', source: 't' },
     Array(5).fill('client'),
   ],
-])('for %s, each right gives its way', (_, route, outcomes) => {
+])('for %s, each right gives its mode', (_, route, outcomes) => {
   expect(outcomesOf(route)).toEqual(outcomes);
 });
 
@@ -42,7 +42,7 @@ test.each([
   [false, ['eu'], 'client'],
 ])(
   "a private view needs its own name's right, and an ordinary one its base's if sharing is %s",
-  async (mayShare, names, way) => {
+  async (mayShare, names, mode) => {
     const asked: string[] = [];
     const mayRead = async (topics: readonly string[]): Promise<Map<string, ReadRight>> => {
       asked.push(...topics);
@@ -54,6 +54,6 @@ test.each([
     ]);
     const gated = await passGate(routes, { mayRead }, () => mayShare, SETTINGS);
     expect(asked).toEqual(names);
-    expect([...gated.routes.values()]).toMatchObject([{ way: 'shared only' }, { way }]);
+    expect([...gated.routes.values()]).toMatchObject([{ mode: 'shared only' }, { mode }]);
   },
 );

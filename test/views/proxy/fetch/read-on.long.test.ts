@@ -74,7 +74,7 @@ describe("over the client's connection, a Fetch", () => {
   it.each([
     ['selects the next record', ['..', '.x'], 'n == 0', [0, 1, 2]],
     ['rejects the next record', ['.', 'x'], 'n == 0', [0]],
-  ])("applies a filter that is changed between two steps from the client's position, if it %s", async (...row) => {
+  ])("applies a filter that is changed between two iterations from the client's position, if it %s", async (...row) => {
     const [, batches, filter, matches] = row;
     for (const library of [JAVA, KAFKA_GO]) {
       const views = await open([...batches, 'x']);

@@ -265,13 +265,13 @@ export class FetchStage {
       topicNamed: () => this.topicName,
       learnTopics: async () => undefined,
       hasLoginEnded: () => false,
-      paceSeeks: async () => undefined,
+      rateLimitSeeks: async () => undefined,
       isBaseReplaced: async () => this.isBaseReplaced,
       lostViews: async (names) => {
         this.doubted.push(...names);
         return new Set(names.filter((name) => this.lostViews.has(name)));
       },
-      room: async (bytes) => Math.min(bytes, this.roomBytes),
+      reserveMemory: async (bytes) => Math.min(bytes, this.roomBytes),
       isWaitingForMemory: () => false,
       release: () => undefined,
       spare: (bytes) => Math.min(bytes, this.spareBytes),

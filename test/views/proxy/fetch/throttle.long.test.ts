@@ -4,7 +4,7 @@
  */
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { FETCH } from '../../../../src/connectors/kafka/protocol/messages.js';
-import { PollPace } from '../../../../src/views/proxy/fetch/poll-pace.js';
+import { PollBackoff } from '../../../../src/views/proxy/fetch/poll-backoff.js';
 import { type Consumer, LIBRARIES } from '../view-logs/consumer.js';
 import { only, Stage } from '../view-logs/stage.js';
 
@@ -112,7 +112,7 @@ describe.each(['true', 'false'])('with kafka.fetch_once = %s', (fetch_once) => {
         const base = stage.base();
         for (const kind of `${'b'.repeat(30)}a`) base.write(kind, { padding: 2000 });
         const consumer = await stage.open({ [await base.view('a')]: 0 }, { library, waitMs: 0, bytesMax: 100 });
-        const holds = vi.spyOn(PollPace.prototype, 'noteReply');
+        const holds = vi.spyOn(PollBackoff.prototype, 'noteReply');
         onTestFinished(() => holds.mockRestore());
         expect(await consumer.read(1)).toEqual([30]);
         expect(new Set(holds.mock.results.map(({ value }) => value))).toEqual(new Set([0]));

@@ -174,7 +174,7 @@ export class Consumer {
       disconnected: this.#disconnected,
       topicNamed: (id) => views.nameOf(id),
       hasLoginEnded: () => false,
-      paceSeeks: async () => undefined,
+      rateLimitSeeks: async () => undefined,
       isBaseReplaced: async ({ topic, base_id }) => views.topics.get(topic)?.id !== base_id,
     };
     const request = { topics, bytesMax: 2 ** 20, ...this.request };

@@ -3,9 +3,9 @@ import { gzipSync } from 'node:zlib';
 import { expect, it } from 'vitest';
 import { FetchedBatches } from '../../../../src/connectors/kafka/client/fetched-batches.js';
 import { fetchProgramOf } from '../../../../src/views/proxy/passes/planned-filters.js';
-import { noCounts, PassMarks, ReadyBatches } from '../../../../src/views/proxy/passes/ready-batches.js';
-import { Unjudged } from '../../../../src/views/proxy/passes/unjudged.js';
-import { runViewTask } from '../../../../src/views/tasks/fetch/fetch-turn.js';
+import { noCounts, PassCheckpoints, ReadyBatches } from '../../../../src/views/proxy/passes/ready-batches.js';
+import { PendingBatches } from '../../../../src/views/proxy/passes/pending-batches.js';
+import { runViewTask } from '../../../../src/views/tasks/fetch/run-fetch-task.js';
 import { readViewReply } from '../../../../src/views/tasks/fetch/view-task.js';
 import { GZIP } from '../../../../src/engine/segment/kafka/pack.js';
 import { FilterStage, STAYS } from '../../../support/kafka/fetch-filter-stage.js';
@@ -70,7 +70,7 @@ it.each(['none', 'keep', 'auto'])('in random logs, with the compression %s', asy
     const log = randomLog(random);
     const filters = [...new Set(Array.from({ length: 2 + random.below(5) }, () => random.below(FILTERS.length)))];
     const starts = filters.map(() => random.below(log.end));
-    const [from, ...cuts] = [...new Set(starts)].sort((one, other) => one - other);
+    const [from, ...boundaries] = [...new Set(starts)].sort((one, other) => one - other);
     const ownPass = (filter: number, start: number) =>
       stage.filter({ entry: entries[filter], compression, ...fetchFrom(log, start) });
     const owns = [];
@@ -78,17 +78,22 @@ it.each(['none', 'keep', 'auto'])('in random logs, with the compression %s', asy
 
     const { records, aborted } = fetchFrom(log, 0);
     const batches = new FetchedBatches(records, aborted);
-    const part = { records: records.subarray(new Unjudged(batches, from).at), aborted: batches.aborted, from, cuts };
+    const part = {
+      records: records.subarray(new PendingBatches(batches, from).at),
+      aborted: batches.aborted,
+      from,
+      boundaries,
+    };
     const job = { ...program, filters, topic: 't', compression, parts: [{ ...part, partition: 0 }] };
     const [reply] = readViewReply(
       runViewTask(runner, { ...stage.tasks[0], kind: 'views', jobs: [job], resultBytesMax: Infinity }),
     );
-    const marks = new PassMarks(from, reply.marks);
+    const checkpoints = new PassCheckpoints(from, reply.checkpoints);
 
     for (const [at, own] of owns.entries()) {
       const [start, result, counts] = [starts[at], reply.results[at], noCounts()];
       const where = `seed ${seed}, from ${from}, joining at ${start}`;
-      const ready = result ? new ReadyBatches(marks, result) : ReadyBatches.rejecting(marks);
+      const ready = result ? new ReadyBatches(checkpoints, result) : ReadyBatches.rejecting(checkpoints);
       const taken = ready.take(start, Infinity, Infinity, counts);
       if (taken === undefined) {
         // Only a fault at or before its offset may leave the reader to a pass of its own.

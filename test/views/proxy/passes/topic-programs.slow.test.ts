@@ -4,7 +4,7 @@ import {
   SHARED_FILTERS_BYTES_MAX,
   SHARED_FILTERS_MAX,
   SHARING_PAUSE_MS,
-  TRIALS_MAX,
+  QUARANTINES_MAX,
   VERY_SLOW_PASS_MS,
 } from '../../../../src/core/limits/fetch-filter-limits.js';
 import { type PlannedFilter, PlannedFilters } from '../../../../src/views/proxy/passes/planned-filters.js';
@@ -52,7 +52,7 @@ function proved(filters: readonly PlannedFilter[]): Topic {
 
 describe('new filters', () => {
   it('are tried alone while they are few, and together beyond that', () => {
-    expect(new Topic().round(tenants(1000))).toEqual([...Array(TRIALS_MAX).fill(1), 1000 - TRIALS_MAX]);
+    expect(new Topic().round(tenants(1000))).toEqual([...Array(QUARANTINES_MAX).fill(1), 1000 - QUARANTINES_MAX]);
   });
 
   it('never share a pass with proved ones', () => {
@@ -107,7 +107,7 @@ it('filters that nobody reads any more make room for others', () => {
 it('three lost workers find one filter among 4,096, and the others then share again', () => {
   const filters = tenants(4096);
   const [topic, killer] = [proved(filters), filters[777]];
-  for (let loss = 0; loss < 3; loss++) expect(topic.round(filters, killer).length).toBeLessThan(3 * TRIALS_MAX);
+  for (let loss = 0; loss < 3; loss++) expect(topic.round(filters, killer).length).toBeLessThan(3 * QUARANTINES_MAX);
   expect(topic.programs.programOf(killer, 0).members).toEqual(new Set([killer]));
   topic.round(filters, killer);
   topic.nowMs += SHARING_PAUSE_MS;
@@ -118,13 +118,13 @@ it("a program that doesn't compile is split, and its parts stay apart for a minu
   const filters = tenants(1000);
   const topic = proved(filters);
   topic.programs.noteFailure(topic.passesOf(filters)[0], 0);
-  for (topic.nowMs of [0, SHARING_PAUSE_MS - 1]) expect(topic.round(filters)).toHaveLength(TRIALS_MAX);
+  for (topic.nowMs of [0, SHARING_PAUSE_MS - 1]) expect(topic.round(filters)).toHaveLength(QUARANTINES_MAX);
   topic.nowMs += 1;
   expect(topic.round(filters)).toEqual([1000]);
 });
 
 it('a slow filter leaves a trial of many, and the others pass it', () => {
-  const [topic, filters] = [proved(tenants(TRIALS_MAX)), tenants(100)];
+  const [topic, filters] = [proved(tenants(QUARANTINES_MAX)), tenants(100)];
   topic.programs.notePass(topic.passesOf(filters)[0], [{ index: 0, tookMs: VERY_SLOW_PASS_MS }], 0);
   expect([topic.round(filters), topic.round(filters)]).toEqual([
     [1, 99],

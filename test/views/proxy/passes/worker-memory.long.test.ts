@@ -6,7 +6,7 @@ import { FieldRule } from '../../../../src/engine/rewrite/field-rule.js';
 import { SchemaNarrower } from '../../../../src/engine/rewrite/json/connect-schema.js';
 import { definitionOf } from '../../../../src/server/run/definition.js';
 import { defineFilter } from '../../../../src/engine/scan/compile/filter-tasks.js';
-import { runFetchTask } from '../../../../src/views/tasks/fetch/fetch-turn.js';
+import { runFetchTask } from '../../../../src/views/tasks/fetch/run-fetch-task.js';
 import { planDefine } from '../../../../src/engine/scan/plan/plan-filter.js';
 import { FilterStage, STAYS } from '../../../support/kafka/fetch-filter-stage.js';
 import { kafkaBatch } from '../../../support/kafka/kafka-writer.js';

@@ -26,7 +26,7 @@ async function turnsOf(count: number, turnMs: number): Promise<number[][]> {
   let nowMs = 0;
   const arrivals = new Arrivals({ nowMs: () => nowMs });
   const turns: number[][] = [[]];
-  for (let at = 0; at < count; at++) arrivals.inTurn(new PassThrough() as never, () => turns.at(-1)!.push(at), noOne);
+  for (let at = 0; at < count; at++) arrivals.enqueue(new PassThrough() as never, () => turns.at(-1)!.push(at), noOne);
   while (turns.flat().length < count) {
     nowMs += turnMs;
     await nextTurn();
@@ -52,9 +52,9 @@ it('spends no handshake on a client that has left, and keeps the first bytes of 
   const arrivals = new Arrivals(PROCESS_CLOCK);
   const [left, probe, stays] = Array.from({ length: 3 }, () => new PassThrough() as unknown as Socket);
   let leavers = 0;
-  arrivals.inTurn(left, noOne, () => leavers++);
-  arrivals.inTurn(probe, noOne, noOne);
-  const begun = new Promise<void>((resolve) => arrivals.inTurn(stays, resolve, noOne));
+  arrivals.enqueue(left, noOne, () => leavers++);
+  arrivals.enqueue(probe, noOne, noOne);
+  const begun = new Promise<void>((resolve) => arrivals.enqueue(stays, resolve, noOne));
   left.end('hello');
   probe.end();
   stays.write('hel');

@@ -63,7 +63,7 @@ it("batches that grow stay within the bound while many clients don't read, and a
 it('filtered batches are freed once they are sent, but not a part of other memory', async () => {
   const [own, larger] = [new Uint8Array(MIB).fill(1), new Uint8Array(2 * MIB).fill(1)];
   const { port } = await listenTo(await MockBroker.start(), {}, async (call) => {
-    await call.room(2 * MIB);
+    await call.reserveMemory(2 * MIB);
     return [own, larger.subarray(MIB)];
   });
   const reply = await new RawClient(port).ask('Fetch', 4);

@@ -4,7 +4,7 @@ import { cel } from '../../../../src/client/client.js';
 import { Refusal } from '../../../../src/core/error-codes.js';
 import { PAUSE_MS } from '../../../../src/core/limits/fetch-limits.js';
 import { WAIT_STUCK_MS } from '../../../../src/core/limits/status-limits.js';
-import { Turns } from '../../../../src/views/proxy/passes/turns.js';
+import { TaskScheduler } from '../../../../src/views/proxy/passes/task-scheduler.js';
 import type { ViewJob } from '../../../../src/views/tasks/fetch/view-task.js';
 import type { SeenFetch } from '../../../support/kafka/log-broker.js';
 import { CODECS } from '../../../support/kafka/producer-codecs.js';
@@ -68,7 +68,7 @@ it('a reader that is inside a batch joins the pass of a slower one in the same f
   const readers = await stage.behind(base, { [await base.view('a')]: 0, [await base.view('d')]: 12 });
   const got = await Promise.all(readers.map((reader) => readToEnd(base, reader)));
   expect(got).toEqual([everyFifth(0, 30), everyFifth(13, 30)]);
-  expect(stage.passesAt(base)).toMatchObject([{ from: 0, cuts: [12] }]);
+  expect(stage.passesAt(base)).toMatchObject([{ from: 0, boundaries: [12] }]);
 });
 
 it('readers that are behind meet, and then share their passes', async () => {
@@ -138,9 +138,9 @@ it('a reader that gets no worker turn in time waits, says why, and loses nothing
   const [reader] = await base.follow('a');
   await base.costOf([reader!], () => base.write('ab'), 1);
   const refusal = new Refusal({ code: 'capacity_exhausted', detail: 'The deadline passed in the queue.' });
-  const turns = vi.spyOn(Turns.prototype, 'take').mockRejectedValue(refusal);
+  const take = vi.spyOn(TaskScheduler.prototype, 'take').mockRejectedValue(refusal);
   base.write('ab');
-  await until(() => expect(turns).toHaveBeenCalled());
+  await until(() => expect(take).toHaveBeenCalled());
   let polls = 0;
   for (; polls * 3000 <= WAIT_STUCK_MS + 3000; polls++) {
     stage.skipTime(3000);
@@ -148,8 +148,8 @@ it('a reader that gets no worker turn in time waits, says why, and loses nothing
   }
   const status = await stage.winnow.view(reader!.place.topic).status();
   expect(status).toMatchObject({ waiting: [{ offset: 2, reason: 'capacity_exhausted' }] });
-  expect(turns.mock.calls.length, 'the turns that were asked for').toBeLessThanOrEqual(4 * polls);
-  turns.mockRestore();
+  expect(take.mock.calls.length, 'the tasks that were asked for').toBeLessThanOrEqual(4 * polls);
+  take.mockRestore();
   stage.skipTime(PAUSE_MS);
   expect(await reader!.read(2)).toEqual([0, 2]);
 });

@@ -4,7 +4,7 @@ import { BroadcastChannel } from 'node:worker_threads';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { cel } from '../../../../src/client/client.js';
 import { PAUSE_MS } from '../../../../src/core/limits/fetch-limits.js';
-import { Turns } from '../../../../src/views/proxy/passes/turns.js';
+import { TaskScheduler } from '../../../../src/views/proxy/passes/task-scheduler.js';
 import { MockRegistry } from '../../../support/mock-registry.js';
 import { MIB, until } from '../relay/stage.js';
 import type { Consumer } from './consumer.js';
@@ -118,7 +118,7 @@ describe('beside a filter that goes wrong', () => {
     const base = stage.base(4);
     const view = await base.view('deadly', cel`kind in ["a", "deadly"]`);
     for (const index of [0, 1, 2, 3]) base.log(index).append([JSON.stringify({ kind: 'a', text: 'poison' })]);
-    const tasks = vi.spyOn(Turns.prototype, 'runViews');
+    const tasks = vi.spyOn(TaskScheduler.prototype, 'runViews');
     onTestFinished(() => tasks.mockRestore());
     const reader = await stage.open(Object.fromEntries([0, 1, 2, 3].map((index) => [`${view}/${index}`, 0])));
     for (let poll = 0; poll < 2; poll++) await reader.poll();

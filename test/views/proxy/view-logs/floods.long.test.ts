@@ -2,7 +2,7 @@
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { PROCESS_CLOCK } from '../../../../src/core/clock.js';
 import * as messages from '../../../../src/connectors/kafka/protocol/messages.js';
-import { Pace } from '../../../../src/views/proxy/pace.js';
+import { RateLimiter } from '../../../../src/views/proxy/rate-limiter.js';
 import { ViewLogs } from '../../../../src/views/proxy/view-logs/view-logs.js';
 import { until } from '../relay/stage.js';
 import { type Consumer, LIBRARIES } from './consumer.js';
@@ -54,7 +54,7 @@ async function startTogether(readers: readonly Consumer[]) {
 
 /** Returns the waits that the proxy has given from now on, without those of 0. */
 function watchWaits(): () => unknown[] {
-  const charge = vi.spyOn(Pace.prototype, 'charge');
+  const charge = vi.spyOn(RateLimiter.prototype, 'charge');
   onTestFinished(() => charge.mockRestore());
   return () => charge.mock.results.map(({ value }): unknown => value).filter((waitMs) => waitMs !== 0);
 }

@@ -34,7 +34,7 @@ test.each(['before', 'after'])(
       logStart: -1n,
       bytesMax: 1,
     };
-    const owner = { sourceOf: () => ({ rounds: { follow() {} } }) } as unknown as PositionOwner;
+    const owner = { sourceOf: () => ({ tailFetcher: { follow() {} } }) } as unknown as PositionOwner;
     const position = new FetchPosition(owner, base, asked, false, { endedAtMs: Infinity, checkIfDue() {} });
     await checkPositions(base, [position], 4, clock);
     expect(position.state).toMatchObject({ is: 'reading', cache: { leaderEpoch: 1, end: 40 } });

@@ -120,7 +120,7 @@ describe.each(['true', 'false'])('a private view, with kafka.fetch_once = %s', (
 
   it("takes a broker that doesn't tell the operations to say no", async () => {
     const { view, ann } = await published();
-    stage.broker.untold.add(view);
+    stage.broker.unreported.add(view);
     expect(await ann.poll()).toMatchObject([REFUSED]);
   });
 

@@ -80,7 +80,7 @@ describe.each([10, 11])('at a broker that keeps %i whole samples', (samples) => 
     expect(model.run(10).backlog).toBeCloseTo(FULL_SPEED);
   });
 
-  it('a backlog never waits for an untold quota if no reader is live', () => {
+  it('a backlog never waits for an unreported quota if no reader is live', () => {
     const model = new Model(Infinity, samples);
     model.liveRate = 0;
     model.run(15, false);
@@ -95,7 +95,7 @@ describe.each([10, 11])('at a broker that keeps %i whole samples', (samples) => 
     expect(model.run(5).backlog).toBeGreaterThan(100);
   });
 
-  it.each([7, 10, 20, 50])('the first replay finds an untold quota of %i MB/s with little delay', (quota) => {
+  it.each([7, 10, 20, 50])('the first replay finds an unreported quota of %i MB/s with little delay', (quota) => {
     const model = new Model(quota * MB, samples);
     const late = Array.from({ length: 90 }, () => model.run(1).lateMs).filter((ms) => ms > 0);
     expect(late.reduce((sum, ms) => sum + ms, 0)).toBeLessThan(500);
@@ -119,7 +119,7 @@ describe.each([10, 11])('at a broker that keeps %i whole samples', (samples) => 
     expect(backlog).toBeGreaterThan(7);
   });
 
-  it.each([3, 10, 50])('an untold quota of %i MB/s is learnt once, and then mostly used', (quota) => {
+  it.each([3, 10, 50])('an unreported quota of %i MB/s is learnt once, and then mostly used', (quota) => {
     const model = new Model(quota * MB, samples);
     expect(model.run(15).lateMs).toBeLessThanOrEqual(1000);
     const { lateMs, backlog } = model.run(600);

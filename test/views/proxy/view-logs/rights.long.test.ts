@@ -105,7 +105,7 @@ describe("with a base's matches in memory", () => {
   it('a broker that stops telling the operations is not taken to say yes', async () => {
     const { base, view } = await kept();
     // Its answer is then the lowest int32, whose Read bit isn't set.
-    stage.broker.untold.add(base.name);
+    stage.broker.unreported.add(base.name);
     stage.broker.unreadable.add(`eve ${base.name}`);
     expect(await (await stage.open({ [view]: 0 }, { user: 'eve' })).poll()).toMatchObject([REFUSED]);
   });
@@ -128,7 +128,7 @@ describe("with a base's matches in memory", () => {
 
   describe.each([
     ['the login may not read the base', (base: Base) => ['unreadable', `${LOGIN} ${base.name}`] as const],
-    ["the broker doesn't tell the operations", (base: Base) => ['untold', base.name] as const],
+    ["the broker doesn't tell the operations", (base: Base) => ['unreported', base.name] as const],
   ])('if %s', (_, obstacleOf) => {
     it("its views use the clients' connections, which is logged once and tried again after a minute", async () => {
       const [base, other] = [stage.base(), stage.base()];

@@ -1,7 +1,7 @@
 /** What a reader that seeks without pause costs the others. */
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { PROCESS_CLOCK } from '../../../../src/core/clock.js';
-import { Pace } from '../../../../src/views/proxy/pace.js';
+import { RateLimiter } from '../../../../src/views/proxy/rate-limiter.js';
 import { Stage } from './stage.js';
 
 const stage = new Stage();
@@ -18,7 +18,7 @@ test.each(['seeks', 'reconnects'])('a reader that %s in a loop waits alone, and 
   const view = await base.view('a');
   const [flooder, other] = [await stage.open({ [view]: 0 }), await stage.open({ [view]: 0 })];
   await other.read(1);
-  const charge = vi.spyOn(Pace.prototype, 'charge');
+  const charge = vi.spyOn(RateLimiter.prototype, 'charge');
   onTestFinished(() => charge.mockRestore());
   for (let count = 0; count < 22; count++) {
     if (slip === 'reconnects') await flooder.disconnect();

@@ -33,7 +33,7 @@ const fillFiltered: Obstacle = (_, opened) => {
 };
 
 const fillReplies: Obstacle = ({ name }, opened) => {
-  stage.broker.untold.add(name);
+  stage.broker.unreported.add(name);
   // oxlint-disable-next-line typescript/unbound-method
   const { borrow } = MessageMemory.prototype;
   vi.spyOn(MessageMemory.prototype, 'borrow').mockImplementation(function (this: MessageMemory, length, grant) {
@@ -49,7 +49,7 @@ it.each<[StallCause, Obstacle, string?]>([
   [
     'forwarding',
     ({ name }, opened) => {
-      stage.broker.untold.add(name);
+      stage.broker.unreported.add(name);
       stage.broker.beforeFetch = () => opened;
     },
   ],

@@ -4,8 +4,8 @@ import { cel } from '../../../../src/client/client.js';
 import { KAFKA_ERRORS } from '../../../../src/connectors/kafka/protocol/error-codes.js';
 import { RIGHTS_TRUSTED_MS, SILENT_RIGHTS_TRUSTED_MS } from '../../../../src/views/proxy/limits.js';
 import { TopicPrograms } from '../../../../src/views/proxy/passes/topic-programs.js';
-import { Turns } from '../../../../src/views/proxy/passes/turns.js';
-import { CROWD_MARKER_MS } from '../../../../src/views/proxy/view-logs/limits.js';
+import { TaskScheduler } from '../../../../src/views/proxy/passes/task-scheduler.js';
+import { FAN_OUT_MARKER_MS } from '../../../../src/views/proxy/view-logs/limits.js';
 import { until } from '../relay/stage.js';
 import type { Consumer } from './consumer.js';
 import { type Base, recordOf, SLEEPING, Stage } from './stage.js';
@@ -65,7 +65,7 @@ describe('600 tenants', { timeout: 120_000 }, () => {
   });
 
   it('that go on behind their last matches, inside batches, need no pass each', async () => {
-    const [passes, ownPasses] = [spyOn(TopicPrograms.prototype, 'notePass'), spyOn(Turns.prototype, 'run')];
+    const [passes, ownPasses] = [spyOn(TopicPrograms.prototype, 'notePass'), spyOn(TaskScheduler.prototype, 'run')];
     await expectOwnRecords(base, await openAll((tenant) => (tenant % 3) * TENANTS + tenant + 1));
     expect(passes.mock.calls.length).toBeLessThan(TENANTS / 2);
     expect(ownPasses).not.toHaveBeenCalled();
@@ -78,7 +78,7 @@ describe('600 tenants', { timeout: 120_000 }, () => {
     await expectOwnRecords(base, readers);
     base.write('x');
     await until(async () => {
-      stage.skipTime(CROWD_MARKER_MS);
+      stage.skipTime(FAN_OUT_MARKER_MS);
       await Promise.all(readers.map((reader) => reader.poll()));
       expect(new Set(readers.map(({ place }) => place.offset))).toEqual(new Set([base.log().end]));
     });

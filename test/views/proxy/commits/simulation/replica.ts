@@ -7,7 +7,7 @@ import { PROCESS_CLOCK } from '../../../../../src/core/clock.js';
 import { Refusal } from '../../../../../src/core/error-codes.js';
 import { TXN_OFFSET_COMMIT } from '../../../../../src/connectors/kafka/protocol/commit-messages.js';
 import { KAFKA_ERRORS } from '../../../../../src/connectors/kafka/protocol/error-codes.js';
-import { BrokerTurn } from '../../../../../src/views/proxy/broker-turn.js';
+import { BrokerLock } from '../../../../../src/views/proxy/broker-lock.js';
 import { FetchSide } from '../../../../../src/views/proxy/commits/fetch-side.js';
 import { type ClientOfConnection, GroupKeeper } from '../../../../../src/views/proxy/commits/group-keeper.js';
 import { GroupSide } from '../../../../../src/views/proxy/commits/group-side.js';
@@ -96,7 +96,7 @@ export class Connection {
   readonly replica: Replica;
   readonly #world: World;
   readonly #client: ClientOfConnection;
-  readonly #turn = new BrokerTurn();
+  readonly #lock = new BrokerLock();
   readonly #groups: GroupSide;
   readonly #fetches: FetchSide;
   #hasEnded = false;
@@ -114,7 +114,7 @@ export class Connection {
     });
     this.#fetches = new FetchSide({
       ...common,
-      lendDuring: (waited) => this.#turn.giveDuring(waited),
+      lendDuring: (waited) => this.#lock.releaseDuring(waited),
     });
     replica.connections.add(this);
   }
@@ -202,12 +202,12 @@ export class Connection {
   }
 
   async #inTurn<Result>(work: () => Promise<Result>): Promise<Result> {
-    await this.#turn.take();
+    await this.#lock.acquire();
     try {
       if (this.#hasEnded) throw new Closed();
       return await work();
     } finally {
-      this.#turn.give();
+      this.#lock.release();
     }
   }
 

@@ -1,13 +1,13 @@
 /**
- * Fetches the new records of all base topics at one broker, for one isolation level. A *round* is one long-polling
- * Fetch for the ends of all their partitions, followed by the filter passes over the reply.
+ * Fetches the new records of all base topics at one broker, for one isolation level. One long-polling Fetch asks for
+ * the ends of all their partitions, and the filter passes over its reply follow.
  *
  * For example, 50 bases of 6 partitions take one Fetch of 300 partitions. If 40 partitions have new records, one worker
  * task runs 40 passes.
  *
  * Invariants:
- * - A fetch cache leaves the rounds if no reader has reached its end for `TAIL_IDLE_MS`, or if a round couldn't fetch
- *   all of its new records. A backlog (backlog.ts) then fetches for its readers.
+ * - A fetch cache leaves the tail fetches if no reader has reached its end for `TAIL_IDLE_MS`, or if one Fetch couldn't
+ *   bring all of its new records. A backlog (backlog.ts) then fetches for its readers.
  * - The number of broker connections doesn't depend on the number of bases.
  */
 import { setTimeout as pause } from 'node:timers/promises';
@@ -16,36 +16,39 @@ import type { Base } from './base.js';
 import type { BatchMemory } from './batch-memory.js';
 import type { Filling } from './filling.js';
 import { type FetchCache, type FetchedRange, wakeFetches } from './fetch-cache.js';
-import { CROWD_READERS_MIN, ROUND_CONNECTIONS, TAIL_IDLE_MS } from './limits.js';
+import { FAN_OUT_READERS_MIN, TAIL_CONNECTIONS, TAIL_IDLE_MS } from './limits.js';
 import type { LogFetcher, WantedCache } from './log-fetch.js';
-import { RoundRest, type RoundSize } from './round-rest.js';
+import { TailDelay, type TailFetchSize } from './tail-delay.js';
 
 interface Followed {
   readonly base: Base;
   /** When a reader last reached the end of the partition. */
   awaitedAtMs: number;
-  /** True while a round is fetching or filtering the partition. */
+  /** True while the partition is being fetched or filtered. */
   isBusy: boolean;
 }
 
-export class Rounds {
+export class TailFetcher {
   readonly #fetcher: LogFetcher;
   readonly #filling: Filling;
   readonly #memory: BatchMemory;
   readonly #options: FilteringOptions;
   readonly #followed = new Map<FetchCache, Followed>();
-  /** The numbers of the unused connections. The next two fields count those that wait for a round, or for filtering. */
-  readonly #free = Array.from({ length: ROUND_CONNECTIONS }, (_, at) => ROUND_CONNECTIONS - at);
-  #resting = 0;
+  /**
+   * The numbers of the unused connections. The next two fields count those that wait for a tail fetch, or for
+   * filtering.
+   */
+  readonly #free = Array.from({ length: TAIL_CONNECTIONS }, (_, at) => TAIL_CONNECTIONS - at);
+  #delayed = 0;
   #filtering = 0;
-  readonly #rest = new RoundRest();
+  readonly #delay = new TailDelay();
   #dueAtMs = -Infinity;
   /**
-   * For each client connection that got matches since the last round, the number of partitions in its Fetch. A
+   * For each client connection that got matches since the last tail fetch, the number of partitions in its Fetch. A
    * connection that got several replies counts once.
    */
   readonly #replied = new Map<object, number>();
-  /** The catalog's views, as the last round saw them. */
+  /** The catalog's views, as the last tail fetch saw them. */
   #topics: unknown;
 
   constructor(fetcher: LogFetcher, filling: Filling, memory: BatchMemory, options: FilteringOptions) {
@@ -55,51 +58,52 @@ export class Rounds {
     this.#options = options;
   }
 
-  /** Includes the cache in the rounds for at least `TAIL_IDLE_MS`, and starts a round if none is about to start. */
+  /** Includes the cache in the tail fetches for at least `TAIL_IDLE_MS`, and starts one if none is about to start. */
   follow(base: Base, cache: FetchCache, nowMs: number): void {
     const followed = this.#followed.get(cache);
     if (followed === undefined) this.#followed.set(cache, { base, awaitedAtMs: nowMs, isBusy: false });
     else followed.awaitedAtMs = nowMs;
     if (cache.tail !== undefined) return;
     cache.setTail(cache.end);
-    if (this.#resting === 0 && this.#free.length > 0) void this.#runRounds(this.#free.pop()!);
+    if (this.#delayed === 0 && this.#free.length > 0) void this.#runLoop(this.#free.pop()!);
   }
 
   noteReply(connection: object, partitions: number): void {
-    // Only a round clears `#replied`, and no round runs while all readers are behind. The map would then only grow.
+    // Only a tail fetch clears `#replied`, and none runs while all readers are behind. The map would then only
+    // grow.
     if (this.#followed.size > 0) this.#replied.set(connection, partitions);
   }
 
-  async #runRounds(connection: number): Promise<void> {
+  async #runLoop(connection: number): Promise<void> {
     const { clock } = this.#options;
     const { brokerClient } = this.#fetcher;
     for (;;) {
-      this.#resting += 1;
-      const restMs = this.#dueAtMs - clock.nowMs();
-      if (restMs > 0) await pause(restMs);
+      this.#delayed += 1;
+      const delayMs = this.#dueAtMs - clock.nowMs();
+      if (delayMs > 0) await pause(delayMs);
       if (brokerClient.isThrottled) await this.#fetcher.ready(`end ${connection}`);
       await this.#memory.reserve(0);
-      this.#resting -= 1;
+      this.#delayed -= 1;
       const wanted = this.#claimTails();
       if (wanted.length === 0) break;
-      await this.#runRound(wanted, connection);
-      // The other connection is about to start a round, which will include these caches.
-      if (this.#resting + this.#filtering > 0) break;
+      await this.#fetchOnce(wanted, connection);
+      // The other connection is about to start a tail fetch, which will include these caches.
+      if (this.#delayed + this.#filtering > 0) break;
     }
     this.#free.push(connection);
   }
 
-  async #runRound(wanted: readonly WantedCache[], connection: number): Promise<void> {
+  async #fetchOnce(wanted: readonly WantedCache[], connection: number): Promise<void> {
     const { clock } = this.#options;
-    const size = this.#takeRoundSize(wanted.length);
-    this.#scheduleNextRound(size);
+    const size = this.#takeFetchSize(wanted.length);
+    this.#scheduleNextFetch(size);
     const { block, fetchedRanges } = await this.#fetcher.fetch(wanted, `end ${connection}`, true);
     // After an empty reply the delay isn't restarted, because the Fetch has already waited at the broker.
     if (fetchedRanges.size > 0) {
-      this.#rest.noteTraffic(countOffsets(fetchedRanges.values()), size.replies);
-      this.#scheduleNextRound({ ...size, crowdReaders: countCrowdReaders(fetchedRanges.keys()) });
+      this.#delay.noteTraffic(countOffsets(fetchedRanges.values()), size.replies);
+      this.#scheduleNextFetch({ ...size, fanOutReaders: countFanOutReaders(fetchedRanges.keys()) });
       this.#filtering += 1;
-      await this.#filling.fillRound(fetchedRanges);
+      await this.#filling.fillTail(fetchedRanges);
       this.#filtering -= 1;
       void this.#wakeIfCatalogChanged();
     }
@@ -113,18 +117,20 @@ export class Rounds {
     if (block !== undefined) this.#memory.release(block);
   }
 
-  /** Returns the size of a round of `fetched` partitions, including the client replies since the last round. */
-  #takeRoundSize(fetched: number): RoundSize {
+  /**
+   * Returns the size of a tail fetch of `fetched` partitions, including the client replies since the last tail fetch.
+   */
+  #takeFetchSize(fetched: number): TailFetchSize {
     const replies = this.#replied.size;
     let partitions = fetched;
     for (const count of this.#replied.values()) partitions += count;
     this.#replied.clear();
-    return { replies, partitions, crowdReaders: 0 };
+    return { replies, partitions, fanOutReaders: 0 };
   }
 
-  #scheduleNextRound(size: RoundSize): void {
+  #scheduleNextFetch(size: TailFetchSize): void {
     const { clock, settings } = this.#options;
-    this.#dueAtMs = clock.nowMs() + this.#rest.msAfter(size, settings.tail_interval);
+    this.#dueAtMs = clock.nowMs() + this.#delay.msAfter(size, settings.tail_interval);
   }
 
   /**
@@ -139,7 +145,10 @@ export class Rounds {
     wakeFetches(this.#followed.keys());
   }
 
-  /** Returns the caches for the next round, and marks them as busy. Stops following caches that no reader waits for. */
+  /**
+   * Returns the caches for the next tail fetch, and marks them as busy. Stops following caches that no reader waits
+   * for.
+   */
   #claimTails(): WantedCache[] {
     const nowMs = this.#options.clock.nowMs();
     const wanted: WantedCache[] = [];
@@ -159,7 +168,7 @@ export class Rounds {
     }
     // Over its quota, the client fetches less. The caches that have waited longest go first, so that none starves.
     if (this.#fetcher.brokerClient.budget.isOverdrawn)
-      wanted.sort((one, other) => one.cache.turnsAtMs.round - other.cache.turnsAtMs.round || 0);
+      wanted.sort((one, other) => one.cache.turnsAtMs.tail - other.cache.turnsAtMs.tail || 0);
     return wanted;
   }
 }
@@ -170,9 +179,9 @@ function countOffsets(fetchedRanges: Iterable<FetchedRange>): number {
   return offsets;
 }
 
-function countCrowdReaders(caches: Iterable<FetchCache>): number {
+function countFanOutReaders(caches: Iterable<FetchCache>): number {
   let readers = 0;
-  for (const cache of caches) if (cache.readers.size >= CROWD_READERS_MIN) readers += cache.readers.size;
+  for (const cache of caches) if (cache.readers.size >= FAN_OUT_READERS_MIN) readers += cache.readers.size;
   return readers;
 }
 

@@ -1,18 +1,18 @@
 /** A first-come, first-served lock on a client's broker connection, for the client's requests and Winnow's commits. */
-export class BrokerTurn {
+export class BrokerLock {
   /** True while Winnow's own requests use the connection. */
   isLent = false;
   readonly #waiting: (() => void)[] = [];
   #isTaken = false;
 
-  /** Returns undefined if the turn is free, as it is for nearly every request. */
-  take(): Promise<void> | undefined {
+  /** Returns undefined if the lock is free, as it is for nearly every request. */
+  acquire(): Promise<void> | undefined {
     if (this.#isTaken) return new Promise((resolve) => this.#waiting.push(resolve));
     this.#isTaken = true;
     return undefined;
   }
 
-  give(): void {
+  release(): void {
     const next = this.#waiting.shift();
     this.#isTaken = next !== undefined;
     next?.();
@@ -24,7 +24,7 @@ export class BrokerTurn {
     isUsable: () => Promise<boolean>,
     onEnd: (fault?: unknown) => void,
   ): Promise<Result> {
-    await this.take();
+    await this.acquire();
     let fault: unknown;
     try {
       this.isLent = await isUsable();
@@ -32,18 +32,18 @@ export class BrokerTurn {
       return await work().catch((thrown: unknown) => Promise.reject((fault = thrown)));
     } finally {
       this.isLent = false;
-      this.give();
+      this.release();
       onEnd(fault);
     }
   }
 
-  /** Gives the turn away until `waited` settles. */
-  async giveDuring(waited: Promise<unknown>): Promise<void> {
-    this.give();
+  /** Releases the lock until `waited` settles. */
+  async releaseDuring(waited: Promise<unknown>): Promise<void> {
+    this.release();
     try {
       await waited;
     } finally {
-      await this.take();
+      await this.acquire();
     }
   }
 }

@@ -1,9 +1,9 @@
 /**
- * Decides how long to pause (*rest*) between *rounds*, the shared fetches at the end of the logs. A round's size sets
- * the longest pause, and idle time on the main thread shortens it.
+ * Decides how long to pause between tail fetches. A tail fetch's size sets the longest pause, and idle time on the main
+ * thread shortens it.
  *
- * For example, ten readers of 96 partitions rest 65 ms if the main thread is 80 % busy or more, and 33 ms at 40 %. A
- * shorter rest raises the load, so it settles where CPU time and latency share the gain of a faster machine.
+ * For example, ten readers of 96 partitions get a pause of 65 ms if the main thread is 80 % busy or more, and 33 ms at
+ * 40 %. A shorter pause raises the load, so it settles where CPU time and latency share the gain of a faster machine.
  */
 import type { EventLoopUtilization } from 'node:perf_hooks';
 import {
@@ -11,29 +11,29 @@ import {
   AUTO_INTERVAL_MS,
   LOAD_SAMPLE_MS,
   READERS_FULL_LOAD,
-  ROUND_FULL_LOAD,
-  ROUND_MS_PER_READER,
-  ROUND_MS_PER_REPLY,
-  ROUND_PARTITIONS,
-  ROUND_WAIT,
+  TAIL_FULL_LOAD,
+  TAIL_MS_PER_READER,
+  TAIL_MS_PER_REPLY,
+  TAIL_PARTITIONS,
+  TAIL_WAIT,
 } from './limits.js';
 
-export interface RoundSize {
+export interface TailFetchSize {
   /** The connections that got matches. */
   readonly replies: number;
-  /** The partitions listed in the round's Fetch and in the replies to those connections, added up. */
+  /** The partitions listed in the tail fetch and in the replies to those connections, added up. */
   readonly partitions: number;
-  /** The readers of the partitions that got new records and have at least `CROWD_READERS_MIN` readers. */
-  readonly crowdReaders: number;
+  /** The readers of the partitions that got new records and have at least `FAN_OUT_READERS_MIN` readers. */
+  readonly fanOutReaders: number;
 }
 
 /** The milliseconds that the main thread has been busy and idle so far. Waiting for a core counts as busy. */
 type LoopTimes = Pick<EventLoopUtilization, 'active' | 'idle'>;
 
-export class RoundRest {
+export class TailDelay {
   readonly #readTimes: () => LoopTimes;
   #times: LoopTimes;
-  #load = ROUND_FULL_LOAD;
+  #load = TAIL_FULL_LOAD;
   /** Records or replies, whichever are more, since the last sample. `#rate` is the same per second. */
   #traffic = 0;
   #rate = 0;
@@ -43,22 +43,22 @@ export class RoundRest {
     this.#times = readTimes();
   }
 
-  /** Call it for each round that brings records. */
+  /** Call it for each tail fetch that brings records. */
   noteTraffic(records: number, replies: number): void {
     this.#traffic += Math.max(records, replies);
   }
 
   /** `interval` is `kafka.tail_interval`. */
-  msAfter({ replies, partitions, crowdReaders }: RoundSize, interval: number | 'auto'): number {
+  msAfter({ replies, partitions, fanOutReaders }: TailFetchSize, interval: number | 'auto'): number {
     if (interval === 0) return 0;
     this.#sampleLoad();
     const intervalMs = interval === 'auto' ? AUTO_INTERVAL_MS : interval;
-    const busyShare = Math.max(Math.min(this.#rate / AUTO_FULL_RATE, 1), this.#shareAt(ROUND_FULL_LOAD));
+    const busyShare = Math.max(Math.min(this.#rate / AUTO_FULL_RATE, 1), this.#shareAt(TAIL_FULL_LOAD));
     const leastMs = interval === 'auto' ? intervalMs * busyShare : intervalMs;
-    const forPartitionsMs = intervalMs * Math.sqrt(partitions / ROUND_PARTITIONS) * this.#shareAt(ROUND_FULL_LOAD);
+    const forPartitionsMs = intervalMs * Math.sqrt(partitions / TAIL_PARTITIONS) * this.#shareAt(TAIL_FULL_LOAD);
     const forReadersMs =
-      Math.max(replies * ROUND_MS_PER_REPLY, crowdReaders * ROUND_MS_PER_READER) * this.#shareAt(READERS_FULL_LOAD);
-    return Math.max(leastMs, Math.min(Math.max(forPartitionsMs, forReadersMs), ROUND_WAIT.waitMs));
+      Math.max(replies * TAIL_MS_PER_REPLY, fanOutReaders * TAIL_MS_PER_READER) * this.#shareAt(READERS_FULL_LOAD);
+    return Math.max(leastMs, Math.min(Math.max(forPartitionsMs, forReadersMs), TAIL_WAIT.waitMs));
   }
 
   #shareAt(fullLoad: number): number {

@@ -1,6 +1,6 @@
 /**
- * Runs the Kafka proxy's tasks on workers. A *turn* is the use of a worker for one task. Fetches wait for turns in
- * the same fair queue as HTTP scans, which shares the workers among *shards*.
+ * Runs the Kafka proxy's tasks on workers. Fetches wait for a worker in the same fair queue as HTTP scans, which shares
+ * the workers among shards.
  *
  * Invariant: all fetches are one shard, so scans keep their share however many consumers there are. Filtering at the
  * ends of logs is another shard, so no backlog delays it. Other work is queued by filter, so a view gets no more worker
@@ -8,9 +8,9 @@
  */
 import { FairSemaphore, type Permit } from '../../../server/admission/fair-semaphore.js';
 import {
-  FETCH_FILTER_TURNS_MAX,
+  FETCH_FILTER_TASKS_MAX,
   FILTERS_PER_SLICE,
-  TURN_SLICES_MAX,
+  TASK_SLICES_MAX,
 } from '../../../core/limits/fetch-filter-limits.js';
 import { DEADLINE_MS_DEFAULT } from '../../../core/limits/limits.js';
 import { acquire, refuseClientGone, refusePermit } from '../../../server/run/acquire.js';
@@ -20,7 +20,7 @@ import type { ViewJob, ViewTask, ViewTaskReply } from '../../tasks/fetch/view-ta
 import { CONTROL_CELLS, type WorkerReply } from '../../../engine/scan/task.js';
 import type { PlannedFilter } from './planned-filters.js';
 
-export type TurnOptions = Pick<RunnerOptions, 'pool' | 'admission' | 'clock' | 'bounds'>;
+export type SchedulerOptions = Pick<RunnerOptions, 'pool' | 'admission' | 'clock' | 'bounds'>;
 
 export interface PlannedJob<Job> {
   readonly job: Job;
@@ -28,7 +28,7 @@ export interface PlannedJob<Job> {
   readonly filters: readonly PlannedFilter[];
 }
 
-type TaskMaker = (control: SharedArrayBuffer, bounds: TurnOptions['bounds']) => FetchTask | ViewTask;
+type TaskMaker = (control: SharedArrayBuffer, bounds: SchedulerOptions['bounds']) => FetchTask | ViewTask;
 
 export const SHARD = 'kafka listener';
 export const LIVE_SHARD = 'kafka listener, at the end';
@@ -39,16 +39,16 @@ function queueFor(units: number): FairSemaphore {
   return new FairSemaphore({ units, queue: UNBOUNDED, holdersPerShard: UNBOUNDED, queuePerShard: 0 });
 }
 
-export class Turns {
-  readonly #options: TurnOptions;
+export class TaskScheduler {
+  readonly #options: SchedulerOptions;
   /** Fetches wait here rather than fill the queues that scans need. The proxy bounds how many there are. */
-  readonly #queue = queueFor(FETCH_FILTER_TURNS_MAX);
+  readonly #queue = queueFor(FETCH_FILTER_TASKS_MAX);
   /** Lets only one task for each worker wait in `SHARD`, which is served in order of arrival. */
   readonly #byFilter: FairSemaphore;
   /** Control cells that no task is using. */
   readonly #spareControls: SharedArrayBuffer[] = [];
 
-  constructor(options: TurnOptions) {
+  constructor(options: SchedulerOptions) {
     this.#options = options;
     this.#byFilter = queueFor(2 * this.workers);
   }
@@ -57,7 +57,7 @@ export class Turns {
     return this.#options.admission.turns.units;
   }
 
-  /** Waits for a turn, or throws a `Refusal`. `work` may then `run` one task. `shard` may also name a filter. */
+  /** Waits for a worker, or throws a `Refusal`. `work` may then `run` one task. `shard` may also name a filter. */
   async take<T>(shard: string, disconnected: AbortSignal, work: () => Promise<T>): Promise<T> {
     const { admission, clock } = this.#options;
     const permits: Permit[] = [];
@@ -82,12 +82,12 @@ export class Turns {
   }
 
   /** Runs the passes that fill view logs. */
-  runViews(all: readonly PlannedJob<ViewJob>[], room: number): Promise<WorkerReply<ViewTaskReply>> {
+  runViews(all: readonly PlannedJob<ViewJob>[], resultBytesMax: number): Promise<WorkerReply<ViewTaskReply>> {
     const jobs = all.map(({ job }) => job);
-    const slices = Math.min(Math.ceil(jobs[0]!.filters.length / FILTERS_PER_SLICE), TURN_SLICES_MAX);
+    const slices = Math.min(Math.ceil(jobs[0]!.filters.length / FILTERS_PER_SLICE), TASK_SLICES_MAX);
     return this.#run(all, (control, { recordsMax, bytesMax, timeMaxMs }) => {
       const bounds = { recordsMax: slices * recordsMax, bytesMax: slices * bytesMax, timeMaxMs: slices * timeMaxMs };
-      return { kind: 'views', jobs, resultBytesMax: room, control, bounds };
+      return { kind: 'views', jobs, resultBytesMax, control, bounds };
     });
   }
 

@@ -1,18 +1,18 @@
 /** Who waits when clients seek or ask for offsets without pause, and for how long. */
 import { expect, test } from 'vitest';
-import { type NamedPartition, Pace, type PacedKind } from '../../../../src/views/proxy/pace.js';
+import { type NamedPartition, RateLimiter, type RateLimitedKind } from '../../../../src/views/proxy/rate-limiter.js';
 import { POLL_MS } from '../../../../src/search/limits.js';
 
 const ONE = [{ topic: 'view', index: 0 }];
 
 function scene() {
   const clock = { atMs: 0, nowMs: () => clock.atMs };
-  const pace = new Pace(clock);
+  const limiter = new RateLimiter(clock);
   const connect = (client = 'app') => {
     const disconnected = new AbortController();
-    const ask = (kind: PacedKind = 'seek', partitions: readonly NamedPartition[] = ONE): number =>
-      pace.charge(disconnected.signal, client, kind, partitions);
-    /** Uses up the allowance. */
+    const ask = (kind: RateLimitedKind = 'seek', partitions: readonly NamedPartition[] = ONE): number =>
+      limiter.charge(disconnected.signal, client, kind, partitions);
+    /** Uses up the bucket. */
     const flood = (): number[] => Array.from({ length: 20 }, () => ask());
     return { ask, flood, close: () => disconnected.abort() };
   };

@@ -1,7 +1,7 @@
 /** A client that sends requests without waiting for replies, and a mock broker that answers when the test says so. */
 import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { HANDLING } from '../../../../src/views/proxy/handling.js';
-import { OVERLAPPING_MAX } from '../../../../src/views/proxy/limits.js';
+import { PIPELINED_MAX } from '../../../../src/views/proxy/limits.js';
 import { Relay } from '../../../../src/views/proxy/relay.js';
 import { readRequest } from '../../../../src/views/proxy/request.js';
 import { framed, int32, listenTo, MIB, MockBroker, RawClient, reply, requestOf, text, until } from './stage.js';
@@ -45,14 +45,15 @@ beforeEach(async () => {
 
 it('gives no overlapping request a step that its kind cannot take', () => {
   const request = readRequest(requestOf('Produce', 3, bodyOf(0)));
-  const rowsOf = (kind: string) => Object.values(HANDLING).filter(({ overlap }) => overlap?.(request) === kind);
+  const rowsOf = (kind: string) =>
+    Object.values(HANDLING).filter(({ pipelineKind }) => pipelineKind?.(request) === kind);
   expect(rowsOf('relayed').filter((row) => row.before ?? row.after ?? row.keepsBody)).toEqual([]);
   expect(rowsOf('lookup').map((row) => row.before ?? row.refuse)).toEqual([undefined, undefined]);
 });
 
 it.each([
-  ['Produce', OVERLAPPING_MAX.relayed],
-  ['ListOffsets', OVERLAPPING_MAX.lookup],
+  ['Produce', PIPELINED_MAX.relayed],
+  ['ListOffsets', PIPELINED_MAX.lookup],
 ] as const)('sends on %s up to %i times before a reply, and keeps both orders', async (name, bound) => {
   const { port } = await listenTo(broker);
   const replies = send(new RawClient(port), bound + 9, 0, name);
@@ -98,11 +99,11 @@ it("holds one request and one reply for a client that doesn't read, until transf
   const { port, proxy, skipTime, warnings } = await listenTo(broker);
   const client = new RawClient(port);
   client.socket.pause();
-  void send(client, 2 * OVERLAPPING_MAX.relayed, 40_000);
-  await expectHeld(port, OVERLAPPING_MAX.relayed);
+  void send(client, 2 * PIPELINED_MAX.relayed, 40_000);
+  await expectHeld(port, PIPELINED_MAX.relayed);
   for (const answer of held.slice(0, 4)) answer();
   await until(() => expect(proxy.heldBytes).toBeGreaterThan(large.length));
-  await expectHeld(port, OVERLAPPING_MAX.relayed);
+  await expectHeld(port, PIPELINED_MAX.relayed);
   expect(proxy.heldBytes).toBeLessThan(large.length + 41_000);
   await until(() => {
     skipTime(30_000);

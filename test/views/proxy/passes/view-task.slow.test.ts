@@ -1,7 +1,7 @@
 /** Where a worker ends a turn that fills view logs. Readers can share the next pass only if that is between two batches. */
 import { expect, test } from 'vitest';
-import { MARK_CELLS, MARK_LAST_OFFSET } from '../../../../src/views/tasks/fetch/fetch-task.js';
-import { runViewTask } from '../../../../src/views/tasks/fetch/fetch-turn.js';
+import { CHECKPOINT_CELLS, CHECKPOINT_LAST_OFFSET } from '../../../../src/views/tasks/fetch/fetch-task.js';
+import { runViewTask } from '../../../../src/views/tasks/fetch/run-fetch-task.js';
 import { readViewReply } from '../../../../src/views/tasks/fetch/view-task.js';
 import { FilterStage } from '../../../support/kafka/fetch-filter-stage.js';
 import { newRunner, SteppingClock } from '../../../support/scan/scan-harness.js';
@@ -42,8 +42,8 @@ test.each([
       control,
       bounds: { ...bounds, timeMaxMs: 10 },
     });
-    const [{ hasEnded, marks }] = readViewReply(reply);
+    const [{ hasEnded, checkpoints }] = readViewReply(reply);
     expect(hasEnded).toBe(false);
-    expect((marks[marks.length - MARK_CELLS + MARK_LAST_OFFSET] + 1) % BATCH_RECORDS).toBe(0);
+    expect((checkpoints[checkpoints.length - CHECKPOINT_CELLS + CHECKPOINT_LAST_OFFSET] + 1) % BATCH_RECORDS).toBe(0);
   },
 );

@@ -12,15 +12,15 @@ import type { FetchRequest } from '../fetch-messages.js';
 const WAITS_MS = [10, 20, 40, 80] as const;
 
 /**
- * Minimum duration of a repeated *fruitless* Fetch: one that makes no progress and can't wait for records, as with an
- * error. Its CPU cost is about a hundredth of this time.
+ * Minimum duration of a repeated Fetch that makes no progress and can't wait for records, as with an error. Its CPU
+ * cost is about a hundredth of this time.
  */
-export const FRUITLESS_MS = 20;
+export const NO_PROGRESS_MS = 20;
 
-export class PollPace {
+export class PollBackoff {
   /** How many replies in a row have found no match up to the end of their logs. */
   #repliesAtEnd = 0;
-  #wasFruitless = false;
+  #hadNoProgress = false;
 
   /** Returns the request, with a long-poll wait added if it has almost none and the last reply was at the log's end. */
   withWait(request: FetchRequest): FetchRequest {
@@ -29,11 +29,11 @@ export class PollPace {
   }
 
   /** Returns the least time that the Fetch must take, in ms. */
-  noteReply(isAtEnd: boolean, isFruitless: boolean): number {
-    const isRepeated = isFruitless && this.#wasFruitless;
+  noteReply(isAtEnd: boolean, hasNoProgress: boolean): number {
+    const isRepeated = hasNoProgress && this.#hadNoProgress;
     this.#repliesAtEnd = isAtEnd ? this.#repliesAtEnd + 1 : 0;
-    this.#wasFruitless = isFruitless;
+    this.#hadNoProgress = hasNoProgress;
     if (!isRepeated) return 0;
-    return isAtEnd ? WAITS_MS[0] : FRUITLESS_MS;
+    return isAtEnd ? WAITS_MS[0] : NO_PROGRESS_MS;
   }
 }

@@ -1,9 +1,9 @@
 /**
- * One *turn*: a worker task that filters fetched Kafka batches, with the time limits of a scan's slice (about 10 ms).
- * It runs one *pass* (a set of filters over one partition's batches) after another.
+ * Runs a worker task that filters fetched Kafka batches, with the time limits of a scan's slice (about 10 ms). It runs
+ * one pass after another.
  *
  * Invariants:
- * - The next turn gets a new job, which starts at the next offset. Only partly compiled filters are kept for it.
+ * - The next task gets a new job, which starts at the next offset. Only partly compiled filters are kept for it.
  * - If one pass fails, the others still run.
  */
 import type { Clock } from '../../../core/clock.js';
@@ -13,28 +13,28 @@ import { SLOW_PASS_BYTES_PER_MS } from '../../../core/limits/fetch-filter-limits
 import { isCompilingOver } from '../../../engine/scan/compile-first.js';
 import { CHECK_GO_ON, SliceControl } from '../../../engine/scan/control.js';
 import { problemFrom, type SliceRunner } from '../../../engine/scan/slice.js';
-import { FetchPass, type PassTurn } from './fetch-pass.js';
+import { FetchPass, type TaskContext } from './fetch-pass.js';
 import type { FetchTask, FetchTaskReply } from './fetch-task.js';
-import type { PassJob } from './pass-place.js';
+import type { PassJob } from './pass-progress.js';
 import { type ViewPassResult, ViewReplyWriter, type ViewTask, type ViewTaskReply } from './view-task.js';
 
-/** Runs the task's jobs in order, until the turn is over. Throws only if memory runs out. */
+/** Runs the task's jobs in order, until the task is over. Throws only if memory runs out. */
 export function runFetchTask(runner: SliceRunner, task: FetchTask): FetchTaskReply {
-  const turn = new Turn(runner, task, task.jobs[0]?.owner?.workMax);
+  const context = new RunningTask(runner, task, task.jobs[0]?.owner?.workMax);
   const passes: FetchTaskReply['passes'][number][] = [];
   for (const job of task.jobs) {
-    const reply = turn.run(job, (pass) => pass.reply());
+    const reply = context.run(job, (pass) => pass.reply());
     if (reply === undefined) break;
     passes.push(reply);
-    if (turn.isOver()) break;
-    turn.filtersBefore += job.filters.length;
+    if (context.isOver()) break;
+    context.filtersBefore += job.filters.length;
   }
-  return { passes, spentMs: turn.spentMs };
+  return { passes, spentMs: context.spentMs };
 }
 
 /** Like `runFetchTask`, for the passes that fill view logs, the caches of views' filtered batches. */
 export function runViewTask(runner: SliceRunner, task: ViewTask): ViewTaskReply {
-  const turn = new Turn(runner, task);
+  const context = new RunningTask(runner, task);
   const writer = new ViewReplyWriter();
   const write = (pass: FetchPass): ViewPassResult => {
     const result = pass.viewResult();
@@ -42,13 +42,13 @@ export function runViewTask(runner: SliceRunner, task: ViewTask): ViewTaskReply 
     return result;
   };
   for (const { scanKey, spec, filters, topic, compression, parts } of task.jobs) {
-    for (const { partition, records, from, aborted = [], cuts } of parts) {
+    for (const { partition, records, from, aborted = [], boundaries } of parts) {
       const job: PassJob = {
         scanKey,
         spec,
         filters,
         owner: undefined,
-        sharersBytesMax: task.resultBytesMax - writer.bytes,
+        cachedBytesMax: task.resultBytesMax - writer.bytes,
         answers: undefined,
         topic,
         partition,
@@ -56,22 +56,22 @@ export function runViewTask(runner: SliceRunner, task: ViewTask): ViewTaskReply 
         from,
         acquired: undefined,
         aborted,
-        cuts,
+        boundaries,
         compression,
       };
-      const pass = turn.run(job, write);
-      if (pass === undefined) return writer.reply(turn.spentMs);
+      const pass = context.run(job, write);
+      if (pass === undefined) return writer.reply(context.spentMs);
       if ('problem' in pass) writer.add(pass);
       // Stop after an unfinished pass: readers couldn't reach the later results yet, which would only take memory.
       const isCut = 'hasEnded' in pass && !pass.hasEnded;
-      if (isCut || writer.bytes >= task.resultBytesMax || turn.isOver()) return writer.reply(turn.spentMs);
+      if (isCut || writer.bytes >= task.resultBytesMax || context.isOver()) return writer.reply(context.spentMs);
     }
-    turn.filtersBefore += filters.length;
+    context.filtersBefore += filters.length;
   }
-  return writer.reply(turn.spentMs);
+  return writer.reply(context.spentMs);
 }
 
-class Turn implements PassTurn {
+class RunningTask implements TaskContext {
   readonly control: SliceControl;
   readonly clock: Clock;
   /** See `FetchTaskReply`. The current job's filters begin at `filtersBefore`. */
@@ -88,7 +88,7 @@ class Turn implements PassTurn {
     const { clock, isAwaited, cpuMs } = runner.deps;
     const mayGoOn = (): boolean => {
       if (isAwaited?.() !== false) return false;
-      // Nobody waits for this worker, so extend the turn. It keeps one slice's time to finish its batch.
+      // Nobody waits for this worker, so extend the task. It keeps one slice's time to finish its batch.
       this.#workMsMax = Math.max(this.#workMsMax, clock.nowMs() - this.#startedAtMs + bounds.timeMaxMs);
       return true;
     };
@@ -103,7 +103,7 @@ class Turn implements PassTurn {
     this.#overdueAtMs = this.#startedAtMs + this.#workMsMax;
   }
 
-  /** Runs one pass. Its batches can be read only while `read` runs. Undefined if the turn ended in compiling. */
+  /** Runs one pass. Its batches can be read only while `read` runs. Undefined if the task ended in compiling. */
   run<Result>(job: PassJob, read: (pass: FetchPass) => Result): Result | { readonly problem: Problem } | undefined {
     const { compiler, cursor, deps } = this.#runner;
     const startMs = this.clock.nowMs();

@@ -7,26 +7,26 @@
  */
 
 /** Below a broker's `socket.listen.backlog.size` of 50. With TLS at 30 ms, it still allows 500 connections a second. */
-export const OPENINGS_MAX = 32;
+export const CONNECTS_MAX = 32;
 
 export type Attempt = 'answered' | 'timed out';
 
 interface Queue {
-  opening: number;
+  connecting: number;
   /** How many attempts the broker has answered, if only with a refusal. */
   answered: number;
   /** The waiting attempts, oldest first. `kafka.connections_max` limits their number. */
-  readonly waiting: ((hasTurn: boolean) => void)[];
+  readonly waiting: ((mayConnect: boolean) => void)[];
 }
 
-export class Openings {
+export class ConnectLimiter {
   readonly #queues = new Map<string, Queue>();
 
   /** Calls `open` when a slot is free. Returns false, without calling it, if the broker proves unresponsive first. */
-  async inTurn(broker: string, open: (hasWaited: boolean) => Promise<Attempt>): Promise<boolean> {
-    const queue = this.#queues.getOrInsertComputed(broker, () => ({ opening: 0, answered: 0, waiting: [] }));
-    const mustWait = queue.opening === OPENINGS_MAX;
-    if (!mustWait) queue.opening += 1;
+  async enqueue(broker: string, open: (hasWaited: boolean) => Promise<Attempt>): Promise<boolean> {
+    const queue = this.#queues.getOrInsertComputed(broker, () => ({ connecting: 0, answered: 0, waiting: [] }));
+    const mustWait = queue.connecting === CONNECTS_MAX;
+    if (!mustWait) queue.connecting += 1;
     else if (!(await new Promise<boolean>((resolve) => queue.waiting.push(resolve)))) return false;
     const { answered } = queue;
     try {
@@ -36,7 +36,7 @@ export class Openings {
     } finally {
       const next = queue.waiting.pop();
       if (next !== undefined) next(true);
-      else if (--queue.opening === 0) this.#queues.delete(broker);
+      else if (--queue.connecting === 0) this.#queues.delete(broker);
     }
   }
 }

@@ -2,16 +2,17 @@
  * Decides whether a Fetch that has found no match keeps reading instead of replying (docs/contract/kafka-progress.md).
  * Java's `poll` returns no records for such a reply, and many programs take that for the end of the topic.
  *
- * A reply without matches has *markers*: batches that only move the client's offset past rejected records. The proxy
- * does what the client would do next: it saves the markers, and runs the same Fetch from the offsets after them. For
- * example, a Fetch at 0 finds nothing up to 400, then nothing up to 800, and then replies with the match at 900.
+ * A reply without matches has only markers. The proxy does what the client would do next: it saves the markers, and
+ * runs the same Fetch from the offsets after them. For example, a Fetch at 0 finds nothing up to 400, then nothing up
+ * to 800, and then replies with the match at 900.
  *
  * Invariants:
- * - Each *step* is a whole Fetch, with its own checks of rights and filters.
- * - Only markers are saved. A step with a match, an unfiltered batch or an error is the last.
- * - A saved marker hasn't moved the client yet. So if a later step finds another filter, the markers are dropped, and
- *   the client fetches again from its own position.
- * - It never spins: a step follows only one that advanced a partition, or deferred a partition that may have more.
+ * - Each iteration is a whole Fetch, with its own checks of rights and filters.
+ * - Only markers are saved. An iteration with a match, an unfiltered batch or an error is the last.
+ * - A saved marker hasn't moved the client yet. So if a later iteration finds another filter, the markers are dropped,
+ *   and the client fetches again from its own position.
+ * - It never spins: an iteration follows only one that advanced a partition, or deferred a partition that may have
+ *   more.
  */
 import { isBlank, readableEnd } from '../../../connectors/kafka/client/fetch-ends.js';
 import { KAFKA_ERRORS } from '../../../connectors/kafka/protocol/error-codes.js';
@@ -20,12 +21,14 @@ import { type RequestedPartition, type FetchedPartition, type FetchRequest, keyO
 import type { FilteredRecords } from '../passes/filter-request.js';
 import { type FilteredSelection, filterKeyOf, type Selection } from './selections.js';
 
-/** How far a step has got in a partition without finding a match. */
+/** How far an iteration has got in a partition without finding a match. */
 interface Passed extends Pick<FilteredRecords, 'lastOffset' | 'leaderEpoch'> {
   readonly selection: FilteredSelection;
 }
 
-/** An earlier step's answer that has only a marker, and the filter that rejected the records before that marker. */
+/**
+ * An earlier iteration's answer that has only a marker, and the filter that rejected the records before that marker.
+ */
 interface SavedMarker {
   readonly marker: FetchedPartition;
   readonly selection: FilteredSelection;
@@ -33,18 +36,18 @@ interface SavedMarker {
 
 const NO_MARKERS: ReadonlyMap<RequestedPartition, FetchedPartition> = new Map();
 
-/** The state of one client Fetch across its steps. */
-export class ReadOn {
-  /** The request of this step. */
+/** The state of one client Fetch across its iterations. */
+export class FetchLoop {
+  /** The request of this iteration. */
   request: FetchRequest;
-  /** By partition of `request`: the last answer of an earlier step that had a marker. */
+  /** By partition of `request`: the last answer of an earlier iteration that had a marker. */
   readonly #markers = new Map<RequestedPartition, SavedMarker>();
   readonly #passed = new Map<RequestedPartition, Passed>();
-  /** The keys of the partitions that wait for their turn in a later step. */
+  /** The keys of the partitions that wait for their turn in a later iteration. */
   readonly #deferred = new Set<string>();
   /** The keys of the partitions that can't go on, as at a fault. */
   readonly #stopped = new Set<string>();
-  /** The keys of the partitions that had more to read after the last step. Undefined during the first. */
+  /** The keys of the partitions that had more to read after the last iteration. Undefined during the first. */
   #behind: ReadonlySet<string> | undefined;
   #hasFilterChanged = false;
 
@@ -52,7 +55,7 @@ export class ReadOn {
     this.request = request;
   }
 
-  get isFirstStep(): boolean {
+  get isFirstIteration(): boolean {
     return this.#behind === undefined;
   }
 
@@ -60,7 +63,10 @@ export class ReadOn {
     this.#passed.set(asked, { lastOffset: filtered.lastOffset, leaderEpoch: filtered.leaderEpoch, selection });
   }
 
-  /** Returns false if another filter has moved the partition in an earlier step. This step mustn't serve it then. */
+  /**
+   * Returns false if another filter has moved the partition in an earlier iteration. This iteration mustn't serve it
+   * then.
+   */
   confirmFilter(asked: RequestedPartition, selection: Selection): boolean {
     const saved = this.#markers.get(asked);
     if (saved === undefined || selection.is === 'problem') return true;
@@ -77,10 +83,10 @@ export class ReadOn {
     this.#stopped.add(key);
   }
 
-  /** Ends a step. Returns true if another should follow, and `request` is then that of the next. */
-  prepareNextStep(served: ReadonlyMap<RequestedPartition, FetchedPartition>): boolean {
+  /** Ends an iteration. Returns true if another should follow, and `request` is then that of the next. */
+  prepareNextIteration(served: ReadonlyMap<RequestedPartition, FetchedPartition>): boolean {
     const hasMoved = this.#passed.size > 0;
-    if (this.#hasFilterChanged || (!hasMoved && this.isFirstStep)) return false;
+    if (this.#hasFilterChanged || (!hasMoved && this.isFirstIteration)) return false;
     const behind = new Set([...this.#deferred].filter((key) => this.#behind?.has(key) ?? true));
     for (const [asked, answer] of served) {
       if (this.#isForClient(asked, answer)) return false;
@@ -95,7 +101,7 @@ export class ReadOn {
   }
 
   /**
-   * Returns the kept answers for the partitions in which the last step has no records. As with any batch, only the
+   * Returns the kept answers for the partitions in which the last iteration has no records. As with any batch, only the
    * first of a reply may exceed the client's limits. A marker that doesn't fit is left out, and made again for a later
    * Fetch.
    */
@@ -116,16 +122,16 @@ export class ReadOn {
     return answers;
   }
 
-  /** True if the last step has found no match and no error, and has left nothing to read. */
+  /** True if the last iteration has found no match and no error, and has left nothing to read. */
   isAtEnd(served: ReadonlyMap<RequestedPartition, FetchedPartition>): boolean {
     for (const [asked, answer] of served)
       if (this.#isForClient(asked, answer) || this.#hasMore(asked, answer)) return false;
     return true;
   }
 
-  /** True if no step has moved a partition, and the same Fetch again wouldn't get further. */
-  isFruitless(served: ReadonlyMap<RequestedPartition, FetchedPartition>): boolean {
-    if (!this.isFirstStep || this.#passed.size > 0) return false;
+  /** True if no iteration has moved a partition, and the same Fetch again wouldn't get further. */
+  hasNoProgress(served: ReadonlyMap<RequestedPartition, FetchedPartition>): boolean {
+    if (!this.isFirstIteration || this.#passed.size > 0) return false;
     for (const { records } of served.values()) if (records.length > 0) return false;
     return this.#deferred.size === 0 || served.size === 0 || !this.isAtEnd(served);
   }

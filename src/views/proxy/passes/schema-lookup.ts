@@ -1,4 +1,4 @@
-/** A question to the schema registry about one record. It is asked again for as long as that record can't be judged. */
+/** A lookup of one record's schemas in the registry. It is repeated for as long as that record can't be evaluated. */
 import type { Clock } from '../../../core/clock.js';
 import { type Problem, problemOf } from '../../../core/error-codes.js';
 import { PAUSE_MS } from '../../../core/limits/fetch-limits.js';
@@ -6,7 +6,7 @@ import { DEADLINE_MS_DEFAULT } from '../../../core/limits/limits.js';
 import type { MetSchemas } from '../../../server/run/fetched-schemas.js';
 import type { SchemaName } from '../../tasks/fetch/fetch-task.js';
 
-export class SchemaAccessCheck {
+export class SchemaLookup {
   readonly offset: number;
   /** The schemas of the record's payload and key, as far as a worker lacks them. */
   readonly names: readonly SchemaName[];

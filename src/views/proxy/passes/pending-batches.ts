@@ -1,9 +1,9 @@
 /** The fetched batches of one partition, with a cursor at the first record that the filter has yet to evaluate. */
 import type { FetchedBatches } from '../../../connectors/kafka/client/fetched-batches.js';
 
-export class Unjudged {
+export class PendingBatches {
   readonly batches: FetchedBatches;
-  /** The next offset to judge, and the position of the first batch that doesn't end before it. */
+  /** The next offset to evaluate, and the position of the first batch that doesn't end before it. */
   next: number;
   at = 0;
   #isOutOfOrder = false;
@@ -36,15 +36,15 @@ export class Unjudged {
   }
 
   /**
-   * Compares the next batches with those in `judged`. Returns the last offset up to which they are the same, and what
-   * to add to a position there to get the one here.
+   * Compares the next batches with those in `evaluated`. Returns the last offset up to which they are the same, and
+   * what to add to a position there to get the one here.
    */
-  sameAs(judged: FetchedBatches): { readonly lastOffset: number; readonly shift: number } {
+  sameAs(evaluated: FetchedBatches): { readonly lastOffset: number; readonly shift: number } {
     const { batches } = this;
-    const shift = this.at - new Unjudged(judged, this.next).at;
+    const shift = this.at - new PendingBatches(evaluated, this.next).at;
     let lastOffset = this.next - 1;
-    for (let at = this.at; at < batches.bytes.length && at - shift < judged.bytes.length; at = batches.endOf(at)) {
-      if (!batches.isSame(at, judged, at - shift)) break;
+    for (let at = this.at; at < batches.bytes.length && at - shift < evaluated.bytes.length; at = batches.endOf(at)) {
+      if (!batches.isSame(at, evaluated, at - shift)) break;
       lastOffset = batches.lastOffsetOf(at);
     }
     return { lastOffset, shift };
