@@ -1,5 +1,5 @@
 /**
- * Finds and compiles the *kernel*, the WebAssembly module that parses records, once per process. All threads share it.
+ * Finds and compiles the WebAssembly kernel once per process. All threads share it.
  *
  * The build puts the binary next to this file's compiled code. The kernel needs SIMD, which old processors lack.
  * `hasWasmSimd` tests for that separately, so a damaged binary is never mistaken for missing SIMD.

@@ -2,7 +2,7 @@
  * Patches the WebAssembly of `rregex`, so that `rust-regex.ts` can bound its time and its memory. The engine has no
  * option for either. The patch doesn't change what matches.
  *
- * 1. Every loop burns *fuel*, a counter in memory, and traps once the fuel is used up.
+ * 1. Every loop decrements a fuel counter in memory, and traps once the fuel is used up.
  * 2. The allocator is replaced. The original, `wee_alloc`, fragments so badly that each pattern with a `.` takes
  *    260 KB, even in a shared instance. The new one keeps a free list for each block size, and traps at a limit.
  * 3. The stack pointer is exported, because a trap leaves it where it was.

@@ -34,7 +34,7 @@ export const INDEX_MUTANTS: readonly Mutant[] = [
     '{ ...describe(node.child, place), covers: NONE }',
     'describe(node.child, place)',
   ),
-  filterCovers('a regex is skipped only on a short text', 'hazard === undefined ? NONE : [hazard]', 'NONE'),
+  filterCovers('a regex is skipped only on a short text', 'workCheck === undefined ? NONE : [workCheck]', 'NONE'),
   filterCovers(
     '`contains` also finds an element of a list',
     '[[{ subject, ...keys }, inList]]',

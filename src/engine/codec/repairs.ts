@@ -1,5 +1,5 @@
 /**
- * Says when `cel` may *repair* a binary payload: read invalid UTF-8 in a string as U+FFFD, or ignore zero bytes after an
+ * Says when `cel` may repair a binary payload: read invalid UTF-8 in a string as U+FFFD, or ignore zero bytes after an
  * Avro datum (docs/contract/codecs.md "Repairs").
  *
  * Invalid text and leftover bytes are also how a decoder notices that it reads the wrong bytes. For example, 158 bytes

@@ -103,7 +103,7 @@ export class FrameWriter {
   }
 
   /** Writes a record that has only the stored one's offset and time, and this text as its payload. */
-  writeStandIn(bytes: Uint8Array, stored: Frame, text: string | Uint8Array): void {
+  writePlaceholder(bytes: Uint8Array, stored: Frame, text: string | Uint8Array): void {
     this.begin(bytes, stored);
     this.frame.marks &= MARK_NO_TIMESTAMP;
     this.hasReturn = false;

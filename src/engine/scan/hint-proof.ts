@@ -1,9 +1,9 @@
 /**
  * Lets a continuation resume deep in a file whose records carry no offset, such as JSON lines.
  *
- * A continuation token has a *hint*: the byte position to resume at. Other formats verify it by reading the offset
- * there. Here the token carries a *proof* instead: a hash of the file's identity, the position, the offset there and
- * the bytes before it. If the file was replaced or rewritten, the proof fails and the scan counts lines from the start.
+ * A continuation token has the byte position to resume at. Other formats verify it by reading the offset there. Here
+ * the token proves it with a hash of the file's identity, the position, the offset there and the bytes before it. If
+ * the file was replaced or rewritten, the hash differs and the scan counts lines from the start.
  */
 import { bytesDigest } from '../../core/digest.js';
 import { SEGMENT_FORMATS } from '../segment/formats.js';

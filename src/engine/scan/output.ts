@@ -16,7 +16,7 @@
  * - Pages and batches copy rewritten bytes immediately, so one buffer can serve every record.
  * - Nothing is allocated or copied for a record that is delivered unchanged.
  * - A filter that hides fields never delivers the stored bytes of a faulty record, whatever its policies are. Only a
- *   *view of faults* does, a separate view that delivers a filter's faulty records instead of its matches.
+ *   view that delivers a filter's faulty records instead of its matches does.
  */
 import {
   FAULT,
@@ -88,10 +88,10 @@ export interface MatchPrinter {
 }
 
 /**
- * How many stand-ins (see `deliverStandIn`) in a slice get an error detail. Finding the detail means decoding the
- * record again, which is slow, and reports show only the first few.
+ * How many placeholders (see `deliverPlaceholder`) in a slice get an error detail. Finding the detail means decoding
+ * the record again, which is slow, and reports show only the first few.
  */
-const EXPLAINED_STAND_INS_MAX = 20;
+const EXPLAINED_PLACEHOLDERS_MAX = 20;
 
 const NO_BYTES = new Uint8Array(0);
 const NO_FRAME = new Frame();
@@ -209,19 +209,19 @@ export class Output {
     // `foreign_policy` is `pass`.
     if (this.failed !== undefined && !isDataFault(this.reason) && lowered.foreignPolicy !== 'pass') return 'drop';
     const fate = policyFor(lowered, this.reason);
-    if (fate === 'pass' && (table ?? rewriter) !== undefined) this.deliverStandIn();
+    if (fate === 'pass' && (table ?? rewriter) !== undefined) this.deliverPlaceholder();
     return fate;
   }
 
   /**
-   * Replaces a faulty record with a *stand-in*, so that a search can report the fault without showing the stored bytes.
-   * The stand-in has the record's offset, and its payload is the `Diagnosis` as JSON, if there is one.
+   * Replaces a faulty record with a placeholder, so that a search can report the fault without showing the stored
+   * bytes. The placeholder has the record's offset, and its payload is the `Diagnosis` as JSON, if there is one.
    */
-  private deliverStandIn(): void {
+  private deliverPlaceholder(): void {
     this.standIns += 1;
-    const isExplained = this.reason === NOT_REWRITABLE || this.standIns <= EXPLAINED_STAND_INS_MAX;
+    const isExplained = this.reason === NOT_REWRITABLE || this.standIns <= EXPLAINED_PLACEHOLDERS_MAX;
     const { detail, cause } = isExplained ? this.describeFault() : {};
-    faultWriter.writeStandIn(this.bytes, this.stored, detail === undefined ? '' : JSON.stringify({ detail, cause }));
+    faultWriter.writePlaceholder(this.bytes, this.stored, detail === undefined ? '' : JSON.stringify({ detail, cause }));
     this.deliverAs(faultWriter.out.bytes, faultWriter.frame);
   }
 

@@ -43,7 +43,7 @@ export class RecordLoop {
   readonly place: { -readonly [K in keyof FrameLocation]: FrameLocation[K] };
   /** True if the log is identified by stamps: a record's offset, position, fingerprint and time. */
   private readonly isStamped: boolean;
-  /** The open segment's columns (cached field values that let a scan skip records). Null if it can't have any. */
+  /** The open segment's columns. Null if it can't have any. */
   blocks: SegmentBlocks | null = null;
   private readonly until: Until | null;
   /** Stands for the last record of a jump that didn't read it. Only its offset is known. */

@@ -98,7 +98,7 @@ export interface SliceDeps {
   readonly yieldCore?: () => void;
   /** The CPU time used so far, by this thread or by its whole process. Without it, all time counts as work. */
   readonly cpuMs?: () => number;
-  /** Absent if columns (cached field values that let a scan skip records) are turned off. */
+  /** Absent if columns are turned off. */
   readonly columns?: ColumnDeps | undefined;
   /** For tests; see `SliceControl`. */
   readonly recordsBetweenChecks?: number;

@@ -477,7 +477,7 @@ export interface TopicTask {
   readonly topic?: Omit<PartitionName, 'partition'>;
 }
 
-/** Builds one block of the columns (cached field values) that a scan's filters need, for a stored segment. */
+/** Builds one block of the columns that a scan's filters need, for a stored segment. */
 export interface BlockTask extends Pick<SliceTask, 'scanKey' | 'spec' | 'packedFilters'> {
   readonly kind: 'block';
   readonly segment: number;

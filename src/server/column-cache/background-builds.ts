@@ -1,7 +1,7 @@
 /**
  * Builds the blocks of the column cache that scans needed but didn't find. A block holds the extracted field values of
  * part of a segment. Builds use idle workers, or else a small share of the workers' time, since a busy service needs
- * the cache most. A *turn* is a permit to use a worker, and a *slice* is one worker task of a scan.
+ * the cache most.
  *
  * Invariants:
  * - One block is built at a time, and it takes its turn like a slice. So a slice waits for one block at most.

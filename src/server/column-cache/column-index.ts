@@ -1,5 +1,5 @@
 /**
- * Connects the column cache to the service: it observes the slices (worker tasks) of scans to queue background builds,
+ * Connects the column cache to the service: it observes the slices of scans to queue background builds,
  * and implements `/v1/index` (docs/operating/columns.md).
  */
 import type { ColumnReport } from '../../engine/scan/columns/exchange.js';

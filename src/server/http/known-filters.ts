@@ -36,8 +36,7 @@ const MEMORY_PER_BYTE = 5;
 const MEMORY_PER_VALUE = 80;
 
 /**
- * A list that was sent again is *stable*, and evicted last, until this many new lists have been cached since its last
- * use.
+ * A list that was sent again is evicted last, until this many new lists have been cached since its last use.
  */
 const STABLE_FOR_NEW_LISTS = 256;
 

@@ -31,7 +31,7 @@ interface Job {
   answer(reply: WorkerReply<unknown>): void;
 }
 
-/** The length of a slice (a scan's task) on the main thread. It must be short if workers wait for their next tasks. */
+/** The length of a slice on the main thread. It must be short if workers wait for their next tasks. */
 const OWN_SLICE_MS = { alone: 50, withWorkers: 8 } as const;
 
 /**

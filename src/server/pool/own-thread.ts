@@ -10,7 +10,7 @@ import type { WorkerReply, WorkerTask } from '../../engine/scan/task.js';
 import { runWithin } from './time-limit.js';
 
 /**
- * Five times a command's longest slice (scan task), so ordinary work stays on this thread. It is too short to fill a
+ * Five times a command's longest slice, so ordinary work stays on this thread. It is too short to fill a
  * worker's heap, and well below `slice.kill_after`, so a worker would have finished whatever is finished here.
  */
 const OWN_TASK_MS_MAX = 500;

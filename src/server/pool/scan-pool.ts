@@ -1,7 +1,7 @@
 /**
  * The pool of worker threads. Each runs one task at a time, is killed if that task gets stuck, and is replaced if it is
  * lost (docs/internals/architecture.md). Fairness is up to admission, which never admits more tasks at once than there
- * are workers. A *lane* is a worker thread with its message port (lane.ts).
+ * are workers.
  *
  * Invariants:
  * - Whatever happens to a worker, `run` resolves with a value or a problem. It never rejects.
@@ -21,7 +21,7 @@ import type { WorkerReply, WorkerTask } from '../../engine/scan/task.js';
 import type { WorkerSetup } from '../../engine/scan/worker-setup.js';
 import { filtersOf } from './carried.js';
 import { KillTimer } from './kill-timer.js';
-import { Lane } from './lane.js';
+import { PoolWorker } from './pool-worker.js';
 import { LOST_WORKER } from './lost-worker.js';
 import type { ThreadSetup } from './thread.js';
 
@@ -64,16 +64,16 @@ export class ScanPool {
   stringsEmptied = 0;
   private readonly threads: Piscina;
   private readonly options: PoolOptions;
-  /** Every lane whose thread is not known to be gone, ready or not. */
-  private readonly lanes = new Set<Lane>();
-  /** Ready lanes without a task. The most recently used goes first, because its caches are warm. */
-  private readonly idle: Lane[] = [];
-  /** Tasks waiting for a lane, in order. A task gets `null` if the thread that it waits for can't start. */
-  private readonly waiting: ((lane: Lane | null) => void)[] = [];
-  /** The lane that has partly compiled these filters. */
-  private readonly compiling = new WeakMap<SharedArrayBuffer, Lane>();
-  /** For a busy lane: the one task that waits for this very lane. It gets undefined if the lane ends. */
-  private readonly waitingForLane = new Map<Lane, (lane: Lane | undefined) => void>();
+  /** Every worker whose thread is not known to be gone, ready or not. */
+  private readonly alive = new Set<PoolWorker>();
+  /** Ready workers without a task. The most recently used goes first, because its caches are warm. */
+  private readonly idle: PoolWorker[] = [];
+  /** Tasks waiting for a worker, in order. A task gets `null` if the thread that it waits for can't start. */
+  private readonly waiting: ((worker: PoolWorker | null) => void)[] = [];
+  /** The worker that has partly compiled these filters. */
+  private readonly compiling = new WeakMap<SharedArrayBuffer, PoolWorker>();
+  /** For a busy worker: the one task that waits for this very worker. It gets undefined if the worker ends. */
+  private readonly waitingForWorker = new Map<PoolWorker, (worker: PoolWorker | undefined) => void>();
   /** How much of each thread's busy time is in `busyMsTotal`, which must not fall when a thread is replaced. */
   private readonly countedMs = new WeakMap<Worker, number>();
   private busyMsTotal = 0;
@@ -107,7 +107,7 @@ export class ScanPool {
     this.threads.on('error', (fault: Error) => this.options.onFault(fault));
     // Deferred until Piscina has started any replacement thread.
     this.threads.on('workerDestroy', () => setImmediate(() => this.giveUpSurplus()));
-    for (let index = 0; index < options.workers; index += 1) this.startLane();
+    for (let index = 0; index < options.workers; index += 1) this.startWorker();
   }
 
   /**
@@ -119,7 +119,7 @@ export class ScanPool {
     v8.setFlagsFromString('--disallow-code-generation-from-strings');
     const pool = new ScanPool(options);
     try {
-      await Promise.all([...pool.lanes].map((lane) => pool.tryOut(lane, warmUp)));
+      await Promise.all([...pool.alive].map((worker) => pool.tryOut(worker, warmUp)));
       return pool;
     } catch (thrown) {
       await pool.close();
@@ -133,7 +133,7 @@ export class ScanPool {
     const pool = new ScanPool({ ...options, workers: 1 }, true);
     const giveUp = (): void => void pool.close();
     signal.addEventListener('abort', giveUp);
-    const fault = await Promise.race([...pool.lanes].flatMap(({ ready, ended }) => [ready, ended]));
+    const fault = await Promise.race([...pool.alive].flatMap(({ ready, ended }) => [ready, ended]));
     signal.removeEventListener('abort', giveUp);
     if (fault === undefined) return pool;
     await pool.close();
@@ -143,7 +143,7 @@ export class ScanPool {
   /** Has all threads collect their garbage. Shared memory is freed only when every thread that has seen it has done so. */
   collectGarbage(): void {
     startCollection();
-    for (const lane of this.lanes) if (lane.isReady) lane.askToCollect();
+    for (const worker of this.alive) if (worker.isReady) worker.askToCollect();
   }
 
   /** The number of started threads, idle or busy. */
@@ -180,23 +180,23 @@ export class ScanPool {
   async run<T>(task: WorkerTask, onLost?: (threadStopped: Promise<void>) => void): Promise<WorkerReply<T>> {
     const filters = filtersOf(task);
     const compiling = filters && this.compiling.get(filters);
-    const taken = (compiling && (await this.takeThisLane(compiling))) ?? this.takeLane();
-    // Don't await a free lane. The worker would sit idle while the main thread does other things.
-    const lane = taken instanceof Promise ? await taken : taken;
-    if (lane === null) return { problem: LOST_WORKER };
+    const taken = (compiling && (await this.takeThisWorker(compiling))) ?? this.takeWorker();
+    // Don't await a free worker. It would sit idle while the main thread does other things.
+    const worker = taken instanceof Promise ? await taken : taken;
+    if (worker === null) return { problem: LOST_WORKER };
     this.running += 1;
     const { killAfterMs, setup } = this.options;
     const { payloadBytesMax = PAYLOAD_BYTES_MAX } = setup;
-    const timer = new KillTimer({ killAfterMs, payloadBytesMax }, lane);
-    const answer = await lane.run(task);
+    const timer = new KillTimer({ killAfterMs, payloadBytesMax }, worker);
+    const answer = await worker.run(task);
     timer.stop();
     this.running -= 1;
-    if (answer === null) onLost?.(lane.threadStopped);
-    if (answer === null) return { problem: lane.isKilled ? stuckProblem(timer) : LOST_WORKER };
-    this.release(lane);
+    if (answer === null) onLost?.(worker.threadStopped);
+    if (answer === null) return { problem: worker.isKilled ? stuckProblem(timer) : LOST_WORKER };
+    this.release(worker);
     if (filters !== undefined && 'reply' in answer) {
       if (answer.reply.paused === undefined) this.compiling.delete(filters);
-      else if (compiling === undefined || !this.lanes.has(compiling)) this.compiling.set(filters, lane);
+      else if (compiling === undefined || !this.alive.has(compiling)) this.compiling.set(filters, worker);
     }
     if ('reply' in answer && 'ok' in answer.reply) this.stringsEmptied += answer.reply.emptied ?? 0;
     if ('reply' in answer) return answer.reply as WorkerReply<T>;
@@ -209,79 +209,81 @@ export class ScanPool {
     this.isClosing = true;
     for (const resolveWaiter of this.waiting.splice(0)) resolveWaiter(null);
     await this.threads.destroy();
-    await Promise.all([...this.lanes].map(({ ended }) => ended));
+    await Promise.all([...this.alive].map(({ ended }) => ended));
   }
 
-  /** Runs `warmUp` on a lane once it is ready, with no timeout. Rejects if the thread can't start or that task fails. */
-  private async tryOut(lane: Lane, warmUp: WorkerTask): Promise<void> {
-    const fault = await Promise.race([lane.ready, lane.ended]);
+  /**
+   * Runs `warmUp` on a worker once it is ready, with no timeout. Rejects if the thread can't start or that task fails.
+   */
+  private async tryOut(worker: PoolWorker, warmUp: WorkerTask): Promise<void> {
+    const fault = await Promise.race([worker.ready, worker.ended]);
     if (fault !== undefined) throw fault;
-    const answer = await lane.run(warmUp);
-    if (answer === null) throw await lane.ended;
+    const answer = await worker.run(warmUp);
+    if (answer === null) throw await worker.ended;
     if ('thrown' in answer) throw answer.thrown;
     if ('problem' in answer.reply) throw new Error(`a worker's first task failed: ${answer.reply.problem.detail}`);
   }
 
-  /** Takes a ready lane for one task. Returns `null` if there won't be one. */
-  private takeLane(): Lane | null | Promise<Lane | null> {
+  /** Takes a ready worker for one task. Returns `null` if there won't be one. */
+  private takeWorker(): PoolWorker | null | Promise<PoolWorker | null> {
     if (this.isClosing) return null;
-    const lane = this.idle.pop();
-    if (lane !== undefined) return lane;
+    const worker = this.idle.pop();
+    if (worker !== undefined) return worker;
     // A thread that failed to start is retried only when a task needs it.
-    if (this.lanes.size < this.options.workers) this.startLane();
+    if (this.alive.size < this.options.workers) this.startWorker();
     return new Promise((resolve) => this.waiting.push(resolve));
   }
 
-  /** Takes `lane` once it is free. Returns undefined if it is gone, or if another task already waits for it. */
-  private async takeThisLane(lane: Lane): Promise<Lane | undefined> {
-    if (this.isClosing || !this.lanes.has(lane) || this.waitingForLane.has(lane)) return undefined;
-    const idleIndex = this.idle.indexOf(lane);
+  /** Takes `worker` once it is free. Returns undefined if it is gone, or if another task already waits for it. */
+  private async takeThisWorker(worker: PoolWorker): Promise<PoolWorker | undefined> {
+    if (this.isClosing || !this.alive.has(worker) || this.waitingForWorker.has(worker)) return undefined;
+    const idleIndex = this.idle.indexOf(worker);
     if (idleIndex >= 0) return this.idle.splice(idleIndex, 1)[0];
-    return new Promise((resolve) => this.waitingForLane.set(lane, resolve));
+    return new Promise((resolve) => this.waitingForWorker.set(worker, resolve));
   }
 
-  /** Gives a free lane to the next waiting task, or marks it idle. */
-  private release(lane: Lane): void {
-    if (!this.lanes.has(lane)) return;
-    const next = this.waitingForLane.get(lane) ?? this.waiting.shift();
-    this.waitingForLane.delete(lane);
-    if (next === undefined) this.idle.push(lane);
-    else next(lane);
+  /** Gives a free worker to the next waiting task, or marks it idle. */
+  private release(worker: PoolWorker): void {
+    if (!this.alive.has(worker)) return;
+    const next = this.waitingForWorker.get(worker) ?? this.waiting.shift();
+    this.waitingForWorker.delete(worker);
+    if (next === undefined) this.idle.push(worker);
+    else next(worker);
   }
 
-  private startLane(): void {
-    const lane = new Lane(this.threads);
-    this.lanes.add(lane);
-    void lane.ready.then(() => {
+  private startWorker(): void {
+    const worker = new PoolWorker(this.threads);
+    this.alive.add(worker);
+    void worker.ready.then(() => {
       this.ready += 1;
-      this.release(lane);
+      this.release(worker);
     });
-    void lane.ended.then((fault) => this.onLaneEnd(lane, fault));
+    void worker.ended.then((fault) => this.onWorkerEnd(worker, fault));
   }
 
-  /** Gives up the lanes that will get no thread. Piscina doesn't replace a thread that failed to start. */
+  /** Gives up the workers that will get no thread. Piscina doesn't replace a thread that failed to start. */
   private giveUpSurplus(): void {
     if (this.isClosing) return;
-    const waiting = [...this.lanes].filter((lane) => !lane.isReady && !lane.isGivenUp);
+    const waiting = [...this.alive].filter((worker) => !worker.isReady && !worker.isGivenUp);
     const comingCount = Math.max(0, this.threads.threads.length - this.ready);
-    for (const lane of waiting.slice(comingCount)) lane.giveUp();
+    for (const worker of waiting.slice(comingCount)) worker.giveUp();
   }
 
-  private onLaneEnd(lane: Lane, fault: Error): void {
-    this.lanes.delete(lane);
-    this.waitingForLane.get(lane)?.(undefined);
-    this.waitingForLane.delete(lane);
-    const idleIndex = this.idle.indexOf(lane);
+  private onWorkerEnd(worker: PoolWorker, fault: Error): void {
+    this.alive.delete(worker);
+    this.waitingForWorker.get(worker)?.(undefined);
+    this.waitingForWorker.delete(worker);
+    const idleIndex = this.idle.indexOf(worker);
     if (idleIndex >= 0) this.idle.splice(idleIndex, 1);
-    if (lane.isReady) this.ready -= 1;
+    if (worker.isReady) this.ready -= 1;
     if (this.isClosing) return;
-    if (!lane.isKilled && !lane.isGivenUp) this.options.onFault(fault);
-    if (lane.isReady) {
-      this.startLane();
-      this.options.onRestart(restartReason(lane, fault));
+    if (!worker.isKilled && !worker.isGivenUp) this.options.onFault(fault);
+    if (worker.isReady) {
+      this.startWorker();
+      this.options.onRestart(restartReason(worker, fault));
     } else {
       this.waiting.shift()?.(null);
-      if (this.waiting.length > 0) this.startLane();
+      if (this.waiting.length > 0) this.startWorker();
     }
   }
 }
@@ -294,7 +296,7 @@ function stuckProblem({ allowedMs: limit, stalledMs }: KillTimer): Problem {
   return { code: 'backend', retryable: true, detail, limit };
 }
 
-function restartReason({ isKilled }: Lane, fault: NodeJS.ErrnoException): RestartReason {
+function restartReason({ isKilled }: PoolWorker, fault: NodeJS.ErrnoException): RestartReason {
   if (isKilled) return 'killed';
   return fault.code === OUT_OF_MEMORY_CODE ? 'out_of_memory' : 'crashed';
 }

@@ -3,7 +3,7 @@
  * transfers the buffers of the reply. This keeps the entry point free of anything about the pool.
  *
  * Piscina sees the whole loop as one task that never ends. We bypass its queue, which costs several times as much as a
- * plain message (see `lane.ts`).
+ * plain message (see `pool-worker.ts`).
  *
  * The thread reports ready only after the entry point has loaded, so loading never counts toward a task's time limit.
  */

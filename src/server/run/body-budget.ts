@@ -6,7 +6,7 @@
  *
  * A chunked body has no announced size, so its share doubles as it arrives. Several such bodies could use up the budget
  * and then wait for each other. To avoid that deadlock, one body at a time may grow beyond the budget (an "overdraft").
- * A second body may too, if it belongs to another shard (the name under which a caller sends requests).
+ * A second body may too, if it belongs to another shard.
  */
 import type { FairSemaphore, Permit } from '../admission/fair-semaphore.js';
 import { Refusal, refuse } from '../../core/error-codes.js';

@@ -1,6 +1,6 @@
 /**
- * Runs one scan's filter over chunks (fetched bytes of a log) from several partitions. One worker task handles as many
- * chunks as fit into its time slice. A search reads its small offset ranges ("windows") this way, so that each range
+ * Runs one scan's filter over chunks from several partitions. One worker task handles as many
+ * chunks as fit into its time slice. A search reads its small windows this way, so that each window
  * doesn't need its own scan plan, admission slot and round trip to a worker.
  *
  * Invariant: nothing is fetched here. A chunk that needs more, such as a schema, gets no result.

@@ -8,7 +8,7 @@
 import type { Problem } from '../../core/error-codes.js';
 import type { PageOut, SliceReply } from '../../engine/scan/task.js';
 
-/** What one slice (one worker task of a scan) has produced for the client. */
+/** What one slice has produced for the client. */
 export type SliceOutput = Pick<SliceReply, 'begin' | 'pages' | 'sparse' | 'sampledForHints'>;
 
 export interface ScanObserver {

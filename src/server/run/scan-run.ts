@@ -1,12 +1,12 @@
 /**
- * The main thread's loop for one scan: run a slice (a short piece of the scan) on a worker, send its reply frames, then
+ * The main thread's loop for one scan: run a slice on a worker, send its reply frames, then
  * do all the waiting that must not occupy a worker (docs/contract/scan-protocol.md §1, §4).
  *
  * Invariants:
  * - Nothing is sent before the first slice has answered, so its refusals can be HTTP statuses. A reply that isn't
  *   streamed is sent whole. A sparse scan sends nothing before its first record, so being late is a status too.
  * - Between slices the scan waits for its receiver to catch up, and for its turn on a worker. Turns go round-robin to
- *   the shards, the names under which callers send requests.
+ *   the shards.
  * - After the first frame a timer sends progress frames, so waits and long slices don't silence the stream. A receiver
  *   that isn't reading gets none.
  * - The next chunk is fetched from a broker once the previous one is used up and the receiver is ready, never during a

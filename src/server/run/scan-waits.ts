@@ -40,7 +40,7 @@ const POLL_MS = 250;
 
 /**
  * The least memory charged for a waiting scan, because it also holds a socket. At this size the budget lets 2,048 scans
- * wait, plus 512 in a reserve for quiet shards (a shard is a name under which requests share capacity).
+ * wait, plus 512 in a reserve for quiet shards.
  */
 const WAITING_BYTES_MIN = 32 * 2 ** 10;
 

@@ -1,15 +1,14 @@
 /**
- * Sends the slices of one run to the worker threads. A run is a scan, preview or diff, and a slice is a short, bounded
- * piece of its work. The kinds of run differ only in what they do with a slice's reply. The warm-up scan also builds
- * its task here.
+ * Sends the slices of one scan, preview or diff to the worker threads. Those three differ only in what they do with a
+ * slice's reply. The warm-up scan also builds its task here.
  *
  * Invariants:
- * - Each slice waits for a turn (a permit to use a worker), and releases it when the worker replies. A run holds no
+ * - Each slice waits for a turn, and releases it when the worker replies. A scan holds no
  *   worker between slices.
  * - Permission is checked after that wait, right before the slice starts.
- * - A slice that only compiled is sent again in a new turn, so the run sees none of those replies.
+ * - A slice that only compiled is sent again in a new turn, so the caller sees none of those replies.
  * - Schemas are fetched between slices, and are sent along with every later slice.
- * - A busy worker reads no messages, so a run is cancelled through a flag in shared memory.
+ * - A busy worker reads no messages, so a scan is cancelled through a flag in shared memory.
  */
 import type { FairSemaphore, SemaphoreRefusal } from '../admission/fair-semaphore.js';
 import type { Clock } from '../../core/clock.js';
@@ -74,7 +73,7 @@ export interface PlannedScan {
   readonly isCounted?: boolean | undefined;
 }
 
-/** The parts of the runtime that a run uses. */
+/** The parts of the runtime that a scan uses. */
 export interface ScanDeps {
   readonly pool: Pick<TaskPool, 'run'>;
   readonly turns: FairSemaphore;
@@ -88,11 +87,11 @@ export interface ScanDeps {
   readonly onSlice?: ((scan: PlannedScan, task: SliceTask, report: SliceReply['columns']) => void) | undefined;
 }
 
-/** The two ways to stop a run from outside. */
+/** The two ways to stop a scan from outside. */
 export interface ScanSignals {
-  /** The receiver has disconnected. The run ends after the current slice. */
+  /** The receiver has disconnected. The scan ends after the current slice. */
   readonly disconnected: AbortSignal;
-  /** The run must close its pages with `cancelled` now. Also aborts when the receiver disconnects. */
+  /** The scan must close its pages with `cancelled` now. Also aborts when the receiver disconnects. */
   readonly stop: AbortSignal;
 }
 
@@ -141,8 +140,8 @@ const PACKED_SPECS = new WeakMap<ScanSpec, SharedArrayBuffer>();
 const packedFiltersOf = onceForEach((filters: ScanSpec['filters']) => sharedCopyOf(packedForThread(filters)));
 
 /**
- * How many more slices a run may compile for once it is late or cancelled. Only a compiled scan can close its pages, so
- * these let a short list end with `deadline` or `cancelled` instead of an error.
+ * How many more slices a scan may compile for once it is late or cancelled. Only a compiled scan can close its pages,
+ * so these let a short list end with `deadline` or `cancelled` instead of an error.
  */
 const LATE_COMPILE_SLICES_MAX = 16;
 

@@ -1,6 +1,6 @@
 /**
- * The bytecode for decoding Avro. `plan.ts` compiles schemas to it, and the WebAssembly kernel executes it. A value is
- * *wanted* if a filter reads it, and is then stored in a `slot`. Its `meaning` is its logical type.
+ * The bytecode for decoding Avro. `plan.ts` compiles schemas to it, and the WebAssembly kernel executes it. A value
+ * that a filter reads is stored in a `slot`. Its `meaning` is its logical type.
  *
  * An instruction is a sequence of words, starting with its code. A datum may have only so many values, so they are
  * counted. A word shown as `+` or `begun` is the number of values started since the last instruction with a `+`. A `+`

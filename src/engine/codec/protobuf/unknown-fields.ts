@@ -1,6 +1,6 @@
 /**
- * Finds the *unknown fields* of a Protobuf message for `search` and hints: extensions, fields that a newer producer has added,
- * and any others that the schema doesn't declare (docs/contract/expressions.md "What is searched").
+ * Finds the unknown fields of a Protobuf message for `search` and hints: extensions, fields that a newer producer has
+ * added, and any others that the schema doesn't declare (docs/contract/expressions.md "What is searched").
  *
  * Only a field with a length can hold a text. It may be a string, bytes or a message, so its bytes are taken as they are.
  */

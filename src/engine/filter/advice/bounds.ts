@@ -6,7 +6,7 @@
  * Invariant: those conditions alone exclude every record outside the bounds. Records inside are filtered as usual.
  */
 import { type Bounds, hullOf, type NumberRange } from '../../../core/bounds.js';
-import { hasHazard } from '../compiled/filter-covers.js';
+import { mayExceedWorkLimit } from '../compiled/filter-covers.js';
 import { headerFirst, type LoweredFilter, type Predicate, readsPayload } from '../ir.js';
 import { MIRRORED, type Relation } from '../term-values.js';
 import type { ExpressionLeaf, Term } from '../term.js';
@@ -31,7 +31,7 @@ export function findBounds({ root, validate }: LoweredFilter, isInverted: boolea
 
 /** Drops the conditions after the first that can fault (fail to evaluate): skipping records would hide that fault. */
 function upToFault(children: readonly Predicate[]): readonly Predicate[] {
-  const first = children.findIndex((child) => readsPayload(child) || hasHazard(child));
+  const first = children.findIndex((child) => readsPayload(child) || mayExceedWorkLimit(child));
   return first < 0 ? children : children.slice(0, first + 1);
 }
 

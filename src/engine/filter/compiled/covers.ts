@@ -1,14 +1,13 @@
 /**
  * What the index (`filter-index.ts`) knows about a condition, and how that combines under `&&` and `||`.
  *
- * A *key* is something to look a value up by, such as a text, a prefix or a range. A condition's *cover* is a list of
- * keys of which every match has one. For example, `path.startsWith("/a/") || level > 5` has a cover of a prefix and a
- * range, and `a == 1 && b == 2` has two covers of one key each.
+ * For example, `path.startsWith("/a/") || level > 5` has a cover of two keys, a prefix and a range, and
+ * `a == 1 && b == 2` has two covers of one key each.
  *
  * A record that has none of a cover's keys can't match, but the filter might still fault on it, or count a mismatch.
- * *Checks* rule that out. A check doesn't depend on a filter's literals, so one test serves many filters.
+ * Checks rule that out. A check doesn't depend on a filter's literals, so one test serves many filters.
  *
- * A cover is *exact* if having a key is also enough for a match, as for `"x" in tags`. Such a match needs no evaluation.
+ * For `"x" in tags`, having the key is enough for a match. A match of such an exact cover needs no evaluation.
  *
  * Invariant: if each key's value has the key's type but not the key, then the condition is false, unless a check in
  * `before` fails. If a value is missing or of another type, the condition is false or unknown, unless any check fails.

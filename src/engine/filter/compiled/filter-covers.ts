@@ -5,8 +5,7 @@
  * mismatch. The record is therefore rejected, unless evaluation would hit a fault before that leaf:
  *
  * - A leaf that reads the payload faults if that is broken. Children that don't read it run first.
- * - On a valid record, only a `regex`, an expression or a leaf with `byteWork` can fault, for too much work. Such a leaf
- *   is a *hazard*.
+ * - On a valid record, only a `regex`, an expression or a leaf with `byteWork` can fault, for too much work.
  * - The caller must check that the header block is valid.
  */
 import { MATCH, NO_MATCH } from '../../../core/record/truth.js';
@@ -59,8 +58,9 @@ export const PAYLOAD_CHECK: Check = {
 
 export interface FilterCover extends Cover {
   /**
-   * True for an equality of a field or header that every match needs, with no hazard before it in its own part of the
-   * record. Looking that up is no slower than evaluating it, so it is indexed even if no other filter is like it.
+   * True for an equality of a field or header that every match needs, with no leaf that may fault before it in its own
+   * part of the record. Looking that up is no slower than evaluating it, so it is indexed even if no other filter is
+   * like it.
    */
   readonly isPlain: boolean;
 }
@@ -75,8 +75,8 @@ export interface FilterCovers extends Condition {
   readonly headerLeaves: number;
   /** True if the filter validates the whole header block first. */
   readonly judgesHeaders: boolean;
-  /** True if a child that reads no payload, and so runs first, has a hazard. */
-  readonly hasEarlyHazard: boolean;
+  /** True if a child that reads no payload, and so runs first, may exceed its work limit. */
+  readonly mayFaultEarly: boolean;
 }
 
 /** A cache, because all filters of a program are compiled again whenever one filter is added. */
@@ -102,7 +102,7 @@ function findCovers(filter: LoweredFilter): FilterCovers {
     checks,
     headerLeaves,
     judgesHeaders: judgesHeaders(filter),
-    hasEarlyHazard: children.some((child) => !readsPayload(child) && hasHazard(child)),
+    mayFaultEarly: children.some((child) => !readsPayload(child) && mayExceedWorkLimit(child)),
   };
 }
 
@@ -167,8 +167,8 @@ function describeLeaf(leaf: Leaf, place: Place): Condition {
     const readsKey = filter !== undefined && leaf.inputs.some(({ from }) => from === 'key');
     return describeExpression(leaf, readsKey ? `${scope} ${keyRulesOf(filter)}` : scope, isRequired);
   }
-  const hazard = findHazard(leaf, place.byteWork);
-  const before = hazard === undefined ? NONE : [hazard];
+  const workCheck = findWorkCheck(leaf, place.byteWork);
+  const before = workCheck === undefined ? NONE : [workCheck];
   const covers = findLeafKeys(leaf, lists).map((choice): Cover => {
     const keys = choice.map(({ subject, kind, values, countsMismatch = isRequired ? 'never' : 'always' }): Keys => {
       const name = internName([kind, scope, nameOf(subject)].join(' '));
@@ -266,7 +266,7 @@ export function checkedBytesOf(pattern: string): number {
   return (2 ** Math.floor(Math.log2(Math.max(quickSubjectBytesOf(pattern), 0.5)))) | 0;
 }
 
-function findHazard(leaf: ValueLeaf, byteWork: number): Check | undefined {
+function findWorkCheck(leaf: ValueLeaf, byteWork: number): Check | undefined {
   const isRegex = leaf.node === 'text' && leaf.kind === 'regex';
   if (!isRegex && !('byteWork' in leaf)) return undefined;
   const limit = isRegex ? `regex ${checkedBytesOf(leaf.pattern)}` : `charge ${byteWork}`;
@@ -289,10 +289,10 @@ function findMismatchChecks(leaf: ValueLeaf, filter: LoweredFilter | undefined):
 }
 
 /** Returns true if the subtree may fault on a valid record. */
-export function hasHazard(node: Predicate): boolean {
+export function mayExceedWorkLimit(node: Predicate): boolean {
   let found = false;
   forEachLeaf(node, (leaf) => {
-    found ||= leaf.node === 'expression' ? expressionMayFault(leaf) : findHazard(leaf, 0) !== undefined;
+    found ||= leaf.node === 'expression' ? expressionMayFault(leaf) : findWorkCheck(leaf, 0) !== undefined;
   });
   return found;
 }

@@ -175,11 +175,11 @@ export class IndexBuilder {
   }
 
   private place({ index, covers, copies }: Entry, cover: FilterCover, division: Division): void {
-    const { judgesHeaders, headerLeaves, hasEarlyHazard } = coversOf(this.filters[index]!);
+    const { judgesHeaders, headerLeaves, mayFaultEarly } = coversOf(this.filters[index]!);
     const level = division.level + 1;
     this.hasAlternatives ||= cover.keys.length > 1;
     if (level === 1 && covers.length === 1 && cover.isExact) this.isExact[index] = 1;
-    const isSure = !hasEarlyHazard && (division.isUnderHeader ? headerLeaves === 1 : !judgesHeaders);
+    const isSure = !mayFaultEarly && (division.isUnderHeader ? headerLeaves === 1 : !judgesHeaders);
     const parent = this.joinGate(index, division.node, cover.before, false);
     const left = level < LEVELS_MAX ? covers.filter((other) => other !== cover) : NONE;
     const below: Entry = { index, covers: left, copies: copies * sizeOf(cover) };

@@ -1,6 +1,6 @@
 /**
- * The tree that `index-builder.ts` builds and `filter-index.ts` walks. A *lookup* finds the keys (`covers.ts`) that a
- * record has, and leads to a node for each. A *gate* runs the checks that its filters have in common.
+ * The tree that `index-builder.ts` builds and `filter-index.ts` walks. A `Lookup` finds the keys (`covers.ts`) that a
+ * record has, and leads to a node for each. A `Gate` runs the checks that its filters have in common.
  *
  * A filter can be in several places: under each key of a cover, and in the gates for a value that decides nothing.
  */

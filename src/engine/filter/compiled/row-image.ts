@@ -75,9 +75,9 @@ export function buildRowImage(
 ): RowImage | null {
   if (filters.length > ROW_PROGRAM_FILTERS_MAX) return null;
   const readers = [...filters.entries()].filter(([, filter]) => {
-    const { judgesHeaders, hasEarlyHazard } = coversOf(filter);
+    const { judgesHeaders, mayFaultEarly } = coversOf(filter);
     const readsJson = (filter.codec === 'json' || filter.codec === 'auto') && readsPayload(filter.root);
-    return readsJson && !judgesHeaders && !hasEarlyHazard;
+    return readsJson && !judgesHeaders && !mayFaultEarly;
   });
   const judge = readers.length === 0 ? undefined : payloadOf(readers[0]![1]).values.rowJudge;
   if (judge === undefined) return null;

@@ -1,6 +1,6 @@
 /**
- * A program (a set of compiled filters) that includes views with `as_table`, which treat change events as table rows.
- * `../table/table-judge.ts` splits such a view's filter into parts. A *trigger* is a part that makes the view a
+ * A program that includes views with `as_table`, which treat change events as table rows.
+ * `../table/table-judge.ts` splits such a view's filter into parts. Some parts trigger the view: they make it a
  * candidate for a record. All parts and other filters run in one inner program, so a payload is parsed once.
  *
  *   inner filters:   other filters and triggers, which are indexed │ parts that are evaluated only when asked

@@ -1,7 +1,7 @@
 /**
  * Finds the covers and checks (`covers.ts`) of a CEL expression.
  *
- * An expression is split at `&&`, `||`, `!` and its loops into *comparisons* of a term with constants. The index has the
+ * An expression is split at `&&`, `||`, `!` and its loops into comparisons of a term with constants. The index has the
  * expression engine compute that term once for all filters. For `items.exists(i, i.sku.lowerAscii() == "a")`, it looks
  * up `i.sku.lowerAscii()` of each item. So every term can be a subject, with the values and errors that evaluation gets.
  *

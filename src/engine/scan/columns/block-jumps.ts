@@ -1,10 +1,9 @@
 /**
- * Skips the records that the column cache has ruled out. A *block* caches field values for a range of a segment, with
- * one *row* per record. The *candidates* are the rows that some filter may select (`block-pruner.ts`).
+ * Skips the records that the column cache has ruled out, and stops at a block's candidates (`block-pruner.ts`).
  *
  * A jump leaves the cursor exactly as if it had read the skipped rows. It really reads the last of them, which verifies
- * the block and gives that record's *stamp*, its identity for a continuation. If no stamp is needed, it goes straight
- * to the next candidate, and doesn't decompress a batch without candidates.
+ * the block and gives that record's stamp. If no stamp is needed, it goes straight to the next candidate, and
+ * doesn't decompress a batch without candidates.
  */
 import { type BlockRows, findFirstRow } from './block.js';
 import { ANY_FILTER, nextRow, countAdjacentRows, type RowSet } from './block-pruner.js';

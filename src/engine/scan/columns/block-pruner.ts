@@ -1,10 +1,10 @@
 /**
- * Finds the *candidates* in a block of the column cache, which has one row of field values per record. Candidates are
- * the rows that some filter may select, or may be unable to evaluate.
+ * Finds the candidates in a block of the column cache: the rows that some filter may select, or may be unable to
+ * evaluate.
  *
  * The filter engine evaluates each condition once per distinct value, or once per range of sorted values
- * (`ranked-rows.ts`). That puts the value in one of four classes: match, no match, unknown, or *open* (the record
- * itself must be read). The classes of 32 rows at a time are then combined by bit operations.
+ * (`ranked-rows.ts`). That puts the value in one of four classes: match, no match, unknown, or still open, because only
+ * the record itself can tell. Bit operations then combine the classes of 32 rows at a time.
  *
  * Invariant: every filter rejects a row that isn't a candidate. Candidates are evaluated on the record itself, so a
  * column never selects anything, and never gives the reason for which a record is left out.
@@ -93,7 +93,7 @@ interface LoadedColumn {
   readonly codes: Int32Array;
   readonly values: Uint8Array;
   readonly starts: Int32Array;
-  /** The rows sorted by value. Built for the first condition with `borders`, the values where its result changes. */
+  /** The rows sorted by value. Built for the first condition with `boundaries`, the values where its result changes. */
   ranking?: { readonly order: RankedRows; readonly all: RowSet };
 }
 
@@ -239,11 +239,11 @@ class BlockPruner {
     return answers;
   }
 
-  /** Creates a condition's results. With `borders`, evaluates one value per range, which decides all sorted rows. */
+  /** Creates a condition's results. With `boundaries`, evaluates one value per range, which decides all sorted rows. */
   private createResults(condition: number, column: LoadedColumn): ConditionResults {
     const answers = { yes: this.noRows(), no: this.noRows(), open: this.noRows(), tested: this.noRows() };
-    const { borders, column: at } = this.plan.conditions[condition]!;
-    if (borders === undefined) return answers;
+    const { boundaries, column: at } = this.plan.conditions[condition]!;
+    if (boundaries === undefined) return answers;
     if (column.ranking === undefined) {
       const order = new RankedRows(this.plan.scales[at]!, column.codes, column.values, column.starts);
       column.ranking = { order, all: flipped(this.noRows(), order.rows) };
@@ -252,7 +252,7 @@ class BlockPruner {
     answers.tested.set(all);
     // PERF: all rows get the class of the longest run, and only those of other classes are touched one by one.
     let usual: RowSet | undefined;
-    for (const [position, run] of order.splitIntoRuns(borders).entries()) {
+    for (const [position, run] of order.splitIntoRuns(boundaries).entries()) {
       const found = this.classifyValue(condition, column, column.codes[run[0]!]!);
       const rows =
         found === NO_MATCH ? answers.no : found === MATCH ? answers.yes : found === FAULTED ? answers.open : undefined;

@@ -1,9 +1,10 @@
 /**
- * The format of a *block* of the column cache: a MessagePack map of the members of `Block`. A block has one *row* per
+ * The format of a block of the column cache: a MessagePack map of the members of `Block`. A block has one row per
  * record, and one dictionary-encoded column per cached field, so that scans can skip records without parsing them.
  *
- * A segment is divided into *spans* of equal size. Block `i` describes the records whose frame or batch starts in span
- * `i`. So a worker finds the block for a position without a directory, and blocks are built and dropped one by one.
+ * A segment is divided into byte ranges of equal size. Block `i` describes the records whose frame or batch starts in
+ * range `i`. So a worker finds the block for a position without a directory, and blocks are built and dropped one by
+ * one.
  *
  * Invariant: the rows are the span's first records, in order, with none left out. A block ends early at damage or at a
  * limit, and says nothing about what follows.

@@ -27,7 +27,7 @@ import {
   sourcesOf,
 } from '../../filter/ir.js';
 import { forEachTerm } from '../../filter/term.js';
-import { type Border, findBorders, type Scale, scaleOf } from './ranked-rows.js';
+import { type Boundary, findBoundaries, type Scale, scaleOf } from './ranked-rows.js';
 import type { Detail } from './value-bytes.js';
 
 export interface PlannedColumn {
@@ -42,7 +42,7 @@ export interface ColumnCondition {
   readonly column: number;
   readonly filter: LoweredFilter;
   /** The only values at which the result can change, as 5 for `n < 5`. Undefined if every value must be evaluated. */
-  readonly borders: readonly Border[] | undefined;
+  readonly boundaries: readonly Boundary[] | undefined;
 }
 
 /** Children are in the order of evaluation. `opaque` is a leaf that no single column can answer. */
@@ -118,19 +118,19 @@ export function planColumns(
       index: conditions.indexOf(key, {
         column,
         filter: { ...rest, ...OVER_KEPT_VALUES, root },
-        borders: findBorders(root),
+        boundaries: findBoundaries(root),
       }),
     };
   }
 
   const trees = filters.map((filter) => buildTree(filter, filter.root));
-  const unranked = conditions.items.filter(({ borders }) => borders === undefined);
+  const unranked = conditions.items.filter(({ boundaries }) => boundaries === undefined);
   const isSmall = columns.items.length <= BLOCK_COLUMNS_MAX && unranked.length <= UNRANKED_CONDITIONS_MAX;
   if (!isSmall || !trees.every(startsWithCondition)) return null;
   return {
     columns: columns.items,
     scales: columns.items.map((_, at) =>
-      scaleOf(conditions.items.flatMap(({ column, borders = [] }) => (column === at ? borders : []))),
+      scaleOf(conditions.items.flatMap(({ column, boundaries = [] }) => (column === at ? boundaries : []))),
     ),
     columnsKey: columns.items
       .map(({ name }) => name)

@@ -1,9 +1,9 @@
 /**
- * Sorts the rows of a cached column by *rank*: where their values lie among the literals (*borders*) of the filters.
+ * Sorts the rows of a cached column into ranges, whose boundaries are the literals of the filters.
  *
  * `n < 5` has one result for all integers below 5, one for 5 and one for all above. So it is evaluated on three values,
- * however many the column has. With the literals 5 and 9, the ranks are: below 5, 5, between them, 9, and above 9.
- * Integers, doubles and strings are three *kinds* with separate ranks, because a dialect may treat them differently.
+ * however many the column has. With the literals 5 and 9, the ranges, by rank, are: below 5, 5, between them, 9, and
+ * above 9. Integers, doubles and strings have separate ranks, because a dialect may treat them differently.
  */
 import { SLOT_DOUBLE, SLOT_INTEGER, SLOT_STRING } from '../../../core/record/slots.js';
 import { needsTape } from '../../filter/compiled/tape-tests.js';
@@ -12,36 +12,36 @@ import { CODE_NOT_KEPT, findFirstRow } from './block.js';
 import { CachedValueWalker } from './value-bytes.js';
 
 /** A number, or UTF-8 with one character for each byte, so that `<` orders texts as the engine does. */
-export type Border = number | string;
+export type Boundary = number | string;
 
-/** The borders of all conditions on a column, ascending. */
+/** The boundaries of all conditions on a column, ascending. */
 export interface Scale {
-  readonly numbers: readonly Border[];
-  readonly texts: readonly Border[];
+  readonly numbers: readonly Boundary[];
+  readonly texts: readonly Boundary[];
 }
 
 const KINDS: readonly number[] = [SLOT_INTEGER, SLOT_DOUBLE, SLOT_STRING];
 
 /** Returns the only values at which the leaf's result may change within a kind, or undefined if they aren't known. */
-export function findBorders(leaf: Leaf): Border[] | undefined {
+export function findBoundaries(leaf: Leaf): Boundary[] | undefined {
   if (leaf.node === 'text' && (leaf.kind === 'equals' || leaf.kind === 'prefix') && !leaf.caseInsensitive)
-    return textBorders(leaf.pattern);
+    return textBoundaries(leaf.pattern);
   if (leaf.node !== 'compare' || leaf.op === 'contains' || needsTape(leaf)) return undefined;
-  return leaf.literals.flatMap((literal): Border[] => {
-    if (literal.kind === 'string') return textBorders(literal.value);
+  return leaf.literals.flatMap((literal): Boundary[] => {
+    if (literal.kind === 'string') return textBoundaries(literal.value);
     // Rounding a 64-bit integer to a double is safe here: no other double lies between the two.
     return literal.kind === 'integer' || literal.kind === 'double' ? [Number(literal.value)] : [];
   });
 }
 
 /** The texts that start with `text` lie between these two. */
-function textBorders(text: string): Border[] {
+function textBoundaries(text: string): Boundary[] {
   const bytes = Buffer.from(text).toString('latin1');
   return [bytes, `${bytes}\u0100`];
 }
 
-export function scaleOf(borders: readonly Border[]): Scale {
-  const distinct = [...new Set(borders)];
+export function scaleOf(boundaries: readonly Boundary[]): Scale {
+  const distinct = [...new Set(boundaries)];
   return {
     numbers: distinct.filter((one): one is number => typeof one === 'number' && !isNaN(one)).sort((a, b) => a - b),
     texts: distinct.filter((one) => typeof one === 'string').sort(),
@@ -80,15 +80,15 @@ export class RankedRows {
     this.rows = sorted.subarray(0, rankStarts[unranked]);
   }
 
-  /** Splits `rows` into runs, in each of which a condition with these borders has one answer. Longest first. */
-  splitIntoRuns(borders: readonly Border[]): Int32Array[] {
+  /** Splits `rows` into runs, in each of which a condition with these boundaries has one answer. Longest first. */
+  splitIntoRuns(boundaries: readonly Boundary[]): Int32Array[] {
     const { starts, rows } = this;
     const cuts = [rows.length];
     for (let kind = 0; kind < KINDS.length; kind++) {
       cuts.push(starts[kind * this.ranksPerKind]!);
-      for (const border of borders) {
-        if ((typeof border === 'string') !== (KINDS[kind] === SLOT_STRING)) continue;
-        const rank = this.rankOf(kind, border);
+      for (const boundary of boundaries) {
+        if ((typeof boundary === 'string') !== (KINDS[kind] === SLOT_STRING)) continue;
+        const rank = this.rankOf(kind, boundary);
         cuts.push(starts[rank]!, starts[rank + 1]!);
       }
     }
@@ -99,9 +99,9 @@ export class RankedRows {
     return runs.sort((a, b) => b.length - a.length);
   }
 
-  private rankOf(kind: number, value: Border): number {
-    const borders = typeof value === 'string' ? this.scale.texts : this.scale.numbers;
-    const below = findFirstRow(borders.length, (at) => borders[at]! >= value);
-    return kind * this.ranksPerKind + 2 * below + Number(borders[below] === value);
+  private rankOf(kind: number, value: Boundary): number {
+    const boundaries = typeof value === 'string' ? this.scale.texts : this.scale.numbers;
+    const below = findFirstRow(boundaries.length, (at) => boundaries[at]! >= value);
+    return kind * this.ranksPerKind + 2 * below + Number(boundaries[below] === value);
   }
 }

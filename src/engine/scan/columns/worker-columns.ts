@@ -1,6 +1,6 @@
 /**
  * A worker's access to the column cache (`block.ts`). It decides which segments may be cached, and remembers the result
- * of *pruning* a block: which of its records a set of filters may select.
+ * of pruning each block.
  *
  * Invariant: a segment's key covers the file's version and everything that decides which records a reader finds in it.
  * A changed file has a new key, so its old blocks are never looked up again.

@@ -2,10 +2,10 @@
  * Compiles the encoded spec of a scan into a program, which evaluates all of the scan's filters in one pass. Each
  * worker thread has its own compiler.
  *
- * User input is compiled only here, in a worker. A scan runs in short tasks (slices), and each may go to any worker,
+ * User input is compiled only here, in a worker. Each slice of a scan may go to any worker,
  * which finds the scan in its cache or compiles it from the same bytes. There are three stages, each with a cache:
  * decoding the spec and its list of filters, compiling each filter (`filter-compiler.ts`), and linking the filters into
- * one program. An "entry" is one item of that list. In a "sparse" scan, an invalid entry fails alone.
+ * one program. An "entry" is one item of that list. In a sparse scan, an invalid entry fails alone.
  *
  * A long list takes many slices to compile. So the work is written as generators, which `compilations.ts` pauses.
  *

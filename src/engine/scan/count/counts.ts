@@ -1,4 +1,4 @@
-/** Adds up the workers' counts for one reply of `POST /v1/search`. A *row* is one combination of counted values. */
+/** Adds up the workers' counts for one reply of `POST /v1/search`. */
 import type { CountedRows } from '../pages/plain-page.js';
 import type { RowSpec } from '../plan/spec.js';
 import { FIELD_TALLY, LISTED_VALUES_MAX, REPLY_TALLY } from './limits.js';

@@ -1,6 +1,5 @@
 /**
  * The limits of counting matches, each with its reason. A count that a limit has affected is marked as approximate.
- * A *row* is one combination of counted values, and a *run* is a worker's counts for one range of offsets.
  */
 
 const MIB = 1024 * 1024;

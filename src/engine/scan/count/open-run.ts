@@ -1,6 +1,5 @@
 /**
- * Collects a worker's counts for a range of offsets (a *run*) until they are sent to the main thread. A *row* is one
- * combination of the counted fields' values.
+ * Collects a worker's counts for a run of records, until they are sent to the main thread.
  *
  * Invariant: no row is ever dropped. The caller must check `isFull` and then call `end`.
  */

@@ -1,4 +1,4 @@
-/** Encodes a *row*, the values of a record's counted fields, as one string that serves as the key for counting. */
+/** Encodes the values of a record's counted fields as one string that serves as the key for counting. */
 import { stringOf } from '../../../core/json/text-at.js';
 
 /** A value as JSON text for each field. Undefined if the record doesn't have it. */

@@ -1,6 +1,6 @@
 /**
- * Reads a record's *row*: its values at the paths that `--select` prints or `--count-by` counts. This file defines the
- * result; `slot-rows.ts` is a faster way to the same row.
+ * Reads a record's values at the paths that `--select` prints or `--count-by` counts. This file defines the resulting
+ * row; `slot-rows.ts` is a faster way to the same row.
  *
  * Invariant: a value is JSON text, cut out of what `--json` prints. So it is the same in every codec, and is exact.
  * Only times in `--csv` differ: their fractions are padded to the precision of their type.

@@ -1,8 +1,8 @@
 /**
- * Reads the counted fields of a match without decoding it: the payload's from *slots*, the values that the filter
- * program has already extracted, and headers and the key from the header block.
+ * Reads the counted fields of a match without decoding it: the payload's from the program's slots, and headers and the
+ * key from the header block.
  *
- * A field is *declined* if that doesn't determine its printed text: a list or an object outside plain JSON, a part of a
+ * It declines a field whose printed text those don't determine: a list or an object outside plain JSON, a part of a
  * value with a logical type, a key that isn't plain text, and anything compressed, embedded or encrypted.
  *
  * Invariant: a field that isn't declined has the value that `row.ts` gives, which counts no `FieldMisses` for it.

@@ -1,5 +1,5 @@
 /**
- * The fast path for counting. It finds a record's *row* (the values of the counted fields) without decoding the record
+ * The fast path for counting. It finds the values of a record's counted fields without decoding the record
  * (`slot-fields.ts`). The values are encoded as in the column cache, and a dictionary maps each encoding to its row.
  *
  * Invariant: looking up a known row allocates nothing, and takes a bounded number of hash probes, whatever the values.

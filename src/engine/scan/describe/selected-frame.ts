@@ -53,7 +53,7 @@ export class SelectedPrinter implements MatchPrinter {
       new RecordRows(found, { payload: json.text, names: {}, key: undefined }, false).selected(fields);
     const text = frameTail(found, row, this.spec.selected!);
     if (text.length > printedBytesMax(frame)) return 'declined';
-    writer.writeStandIn(bytes, frame, text);
+    writer.writePlaceholder(bytes, frame, text);
     return 'printed';
   }
 }

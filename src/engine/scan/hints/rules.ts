@@ -1,7 +1,7 @@
 /**
- * The rules for *hints*, such as "did you mean …?", which come from trying a filter on sample records
- * (docs/contract/scan-protocol.md §2 "Hints"). All routes share them. A *suspect* is a condition that may be a mistake,
- * and it is *cleared* once a sample record shows that it isn't.
+ * The rules for hints, such as "did you mean …?", which come from trying a filter on sample records
+ * (docs/contract/scan-protocol.md §2 "Hints"). All routes share them. A condition that may be a mistake is suspect
+ * until a sample record shows that it isn't one.
  */
 import { dialectNamed } from '../../filter/dialect/dialects.js';
 import type { EvaluationLimits, LoweredFilter } from '../../filter/ir.js';

@@ -3,7 +3,7 @@
  * the line that `format-line.ts` defines. Where that line consists of the record's own bytes, they are copied. A page of
  * a file then holds output that is ready to write. A match of a log keeps its offset and time, for the search's merge.
  *
- * A match that is *declined* is delivered as a record, and the command decodes and formats it. Besides odd records,
+ * A match that it declines is delivered as a record, and the command decodes and formats it. Besides odd records,
  * each slice declines those that the command's messages depend on: its first match inside the time range, its first
  * outside, and the first that has a value for each printed field.
  */
@@ -121,7 +121,7 @@ export class LinePrinter implements MatchPrinter {
     const isFirst = !this.hasMetInside;
     this.hasMetInside = true;
     if (isFirst || !this.mayDecode) return 'declined';
-    writer.writeStandIn(bytes, frame, text);
+    writer.writePlaceholder(bytes, frame, text);
     this.bytes = writer.out.bytes;
     return 'printed';
   }

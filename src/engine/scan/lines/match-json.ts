@@ -1,6 +1,6 @@
 /**
  * Gives the JSON of a match, and its values at some paths, without parsing the record again. A JSON line was validated
- * by the filter's own parse, which also left the position of each wanted value in a *slot*. A record of an Avro file
+ * by the filter's own parse, which also left the position of each wanted value in a slot. A record of an Avro file
  * is converted to JSON.
  *
  * Invariant: the JSON and its values are those that `describe/record-decoder.ts` and `count/row.ts` give. `open`

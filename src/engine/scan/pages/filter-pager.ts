@@ -165,7 +165,7 @@ export class FilterPager {
     return new OpenPage(spec.reply, state, buffers, batches);
   }
 
-  /** For a match that was counted, not delivered. A batch of counts (*run*) uses the page's budgets like one record. */
+  /** For a match that was counted, not delivered. The counts of one run use the page's budgets like one record. */
   private noteCounted(stored: Frame, frameLocation: FrameLocation): void {
     const { counter, counters, budgets } = this.slice;
     this.classify(MATCHED, stored, frameLocation);

@@ -3,7 +3,7 @@
  *
  * `batch-writer.ts` writes the batches, and this file compresses them again.
  *
- * A few records compress badly. So a *joined* batch has the matches of several compressed batches.
+ * A few records compress badly. So the matches of several compressed batches are joined into one batch.
  */
 import {
   AUTO_PACKED_BYTES_MIN,

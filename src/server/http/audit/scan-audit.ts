@@ -13,8 +13,7 @@ export class ScanAudit {
   #filters: readonly Pick<Subject, 'group' | 'filter_digest'>[];
   /**
    * True if all filters share one audit line. A request may have a thousand filters and as many files, and must not
-   * become a million lines. A *sparse* scan, whose reply lists only the filters that matched, also gets one line if the
-   * caller sent the records itself.
+   * become a million lines. A sparse scan also gets one line if the caller sent the records itself.
    */
   readonly #sharesOneLine: boolean;
 

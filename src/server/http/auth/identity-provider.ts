@@ -1,5 +1,5 @@
 /**
- * Caches the metadata and signing keys of the OpenID Connect provider (docs/operating/single-sign-on.md). A *check*
+ * Caches the metadata and signing keys of the OpenID Connect provider (docs/operating/single-sign-on.md). Each check
  * fetches them again.
  *
  * jose's own remote key set won't do here. It drops known keys in an outage, sends a request for each token to a

@@ -1,7 +1,7 @@
 /**
  * Decides which schemas a caller may use if its key or token covers only some topics or views
  * (docs/operating/access-control.md "Schemas"). Winnow reads the registry with its own login, so without this limit a
- * key for one topic would learn the fields of every topic. A view's *base* is its source topic.
+ * key for one topic would learn the fields of every topic.
  *
  * | The schema's subjects             | A caller that reads topics | One that reads a private view, but not its base |
  * |-----------------------------------|----------------------------|-------------------------------------------------|

@@ -5,7 +5,7 @@
  * 1. `admitScan` takes an admission slot before any of the body is read, so a refused scan costs little.
  * 2. `prepareScan` chooses the form of the reply, which depends on the number of filters and pages in the body. Then it
  *    plans the scan and lists the scan's observers.
- * 3. `sendReply` runs the scan. The status line is sent only after the first slice (worker task), so an early error
+ * 3. `sendReply` runs the scan. The status line is sent only after the first slice, so an early error
  *    still gets an error status.
  */
 import { refuse } from '../../../core/error-codes.js';

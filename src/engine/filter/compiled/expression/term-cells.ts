@@ -7,7 +7,7 @@
  * A repeated key has one entry, at the position of the first member and with the value of the last.
  *
  * Instead of a hash table, the index of a `bytes` value (a list on the tape) has its bytes, and a UUID's has its text.
- * An object may also have *shared* members: schema defaults that are stored once for many objects.
+ * Objects may also share members: a schema's defaults are stored once for many objects.
  */
 import { TERM_MEMORY_BYTES_KEPT } from '../../../../core/limits/expression-limits.js';
 import {

@@ -1,9 +1,8 @@
 /**
  * Derives what a record must contain for a filter to match it, whatever its codec.
  *
- * A *clause* is a list of texts, numbers or keys, and every matching record contains at least one of them. `table ==
- * "orders" && qty > 5` has two clauses, and a record that lacks either can't match. `a == "x" || b == "y"` has one
- * clause with two texts. `not` has none. A *leaf* is a single condition, such as `qty > 5`.
+ * `table == "orders" && qty > 5` has two clauses, and a record that lacks either can't match. `a == "x" || b == "y"`
+ * has one clause with two texts. `not` has none.
  */
 import type { ValueRead } from '../../../codec/schema-source.js';
 import { RECORD_WORK_MAX } from '../../../../core/limits/expression-limits.js';

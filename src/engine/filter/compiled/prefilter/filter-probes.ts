@@ -1,7 +1,6 @@
 /**
- * Turns one filter's clauses into probes for the current record's format, and checks whether the record lacks them. A
- * *clause* lists values of which every match contains at least one (`clauses.ts`). A *probe* is the byte pattern of
- * such a value in one encoding (`probes.ts`). The prefilter skips a record that has no probe of some clause.
+ * Turns one filter's clauses into probes for the current record's format, and checks whether the record lacks them.
+ * The prefilter skips a record that has no probe of some clause (`clauses.ts`, `probes.ts`).
  */
 import type { ValueRead } from '../../../codec/schema-source.js';
 import { PRINT_WORK } from '../../../../core/limits/expression-limits.js';

@@ -1,6 +1,6 @@
 /**
- * Serializes a prefilter into its *image*, the bytes that the WebAssembly kernel reads. `workers/kernel/prefilter/` has
- * the layouts. A *probe* is a byte pattern to search for, and a *clause* is a list of probes of which one must occur.
+ * Serializes a prefilter into the bytes that the WebAssembly kernel reads. `workers/kernel/prefilter/` has
+ * the layouts.
  */
 import { needsSchema } from '../../../../core/codecs.js';
 import { KEY_PREFIXES_MAX } from './limits.js';

@@ -1,7 +1,6 @@
 /**
- * A record's *payload format* is what decides how its payload is read: the headers that name a codec or a schema, a prefix
- * such as Confluent's, and the byte after that. Records with the same payload format have the same probes, which are
- * the byte patterns that the prefilter searches for.
+ * Finds the format of a record's payload from what decides how it is read: the headers that name a codec or a schema, a
+ * prefix such as Confluent's, and the byte after that. Records with the same payload format have the same probes.
  */
 import type { EncryptedFields } from '../../../codec/schema-source.js';
 import { GLUE_MARK, isLikelyGlueFrame } from '../../../../core/record/glue-frame.js';

@@ -1,6 +1,6 @@
 /**
- * A *probe* is the byte pattern of a text, number or key that a filter needs, in one encoding, with a check of the
- * bytes around it. For `mode == "safe"` it is `"safe"` after `"mode":` in JSON, and `safe` after the length 4 in Avro.
+ * Makes the probe for a text, number or key that a filter needs: its bytes in one encoding, with a check of the bytes
+ * around them. For `mode == "safe"` it is `"safe"` after `"mode":` in JSON, and `safe` after the length 4 in Avro.
  *
  * This file also has a simple search for probes. The kernel's fast search (`workers/kernel/prefilter/clauses.ts`) finds
  * everything that the simple one finds, so a record that the kernel rules out lacks the probes here too.
@@ -30,7 +30,7 @@ export interface Probe {
   readonly hiders?: number;
 }
 
-// A *hider* is an encoding feature by which a filter can see a text that the raw bytes don't contain in one piece.
+// The hiders, as bits.
 const JSON_ESCAPE = 1;
 const TEXT_CHUNKS = 2;
 const BYTE_CHUNKS = 4;

@@ -1,9 +1,9 @@
 /**
- * A lane is one worker thread with a message port of its own. It runs one task at a time.
+ * One worker thread of the pool, with a message port of its own. It runs one task at a time.
  *
- * Piscina starts, replaces and stops the threads. It sees a lane as a single task that never ends, and that fails when
- * its thread does. Our tasks bypass Piscina's queue, whose bookkeeping, abort signal and extra wake-up cost the main
- * thread 110 to 150 µs per slice. A message on a port costs 15.
+ * Piscina starts, replaces and stops the threads. It sees a worker as a single task that never ends, and that fails
+ * when its thread does. Our tasks bypass Piscina's queue, whose bookkeeping, abort signal and extra wake-up cost the
+ * main thread 110 to 150 µs per slice. A message on a port costs 15.
  *
  * Invariants: a task is answered exactly once, with `null` if the thread was lost. When `ended` resolves, no task
  * waits for its answer. A killed thread may still run until `threadStopped` resolves.
@@ -19,13 +19,13 @@ import type { ThreadMessage, ThreadOrder, ThreadTask } from './thread.js';
 /** The result of a task: its reply, the exception that it threw, or `null` if its thread was lost. */
 export type Answer = { readonly reply: WorkerReply<unknown> } | { readonly thrown: Error } | null;
 
-export class Lane {
+export class PoolWorker {
   /** True once the thread has loaded its code. `ready` resolves at that point, and never if loading fails. */
   isReady = false;
   readonly ready: Promise<void>;
   /** True once the thread was killed by {@link kill}. */
   isKilled = false;
-  /** True once the pool has stopped waiting for this lane to get a thread ({@link giveUp}). */
+  /** True once the pool has stopped waiting for this worker to get a thread ({@link giveUp}). */
   isGivenUp = false;
   /** Resolves with the thread's fault when the thread is gone. */
   readonly ended: Promise<Error>;
@@ -59,7 +59,7 @@ export class Lane {
     );
   }
 
-  /** Runs one task. The lane must be ready and idle. */
+  /** Runs one task. The worker must be ready and idle. */
   run(task: WorkerTask): Promise<Answer> {
     return new Promise((resolve) => {
       if (this.isGone) return resolve(null);
@@ -101,7 +101,7 @@ export class Lane {
     this.killer.abort();
   }
 
-  /** Ends a lane that will never get a thread. */
+  /** Ends a worker that will never get a thread. */
   giveUp(): void {
     this.isGivenUp = true;
     this.killer.abort();
