@@ -221,7 +221,11 @@ export class Output {
     this.standIns += 1;
     const isExplained = this.reason === NOT_REWRITABLE || this.standIns <= EXPLAINED_PLACEHOLDERS_MAX;
     const { detail, cause } = isExplained ? this.describeFault() : {};
-    faultWriter.writePlaceholder(this.bytes, this.stored, detail === undefined ? '' : JSON.stringify({ detail, cause }));
+    faultWriter.writePlaceholder(
+      this.bytes,
+      this.stored,
+      detail === undefined ? '' : JSON.stringify({ detail, cause }),
+    );
     this.deliverAs(faultWriter.out.bytes, faultWriter.frame);
   }
 
