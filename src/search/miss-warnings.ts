@@ -86,7 +86,7 @@ function timeWarning(topics: readonly SearchedTopic[]): Warning {
  */
 async function untimedAmong(topics: readonly TopicCursors[], search: InnerSearch): Promise<SearchedTopic[]> {
   const skipped = topics
-    .flatMap(({ topic, cursors }) => (topic.place.view === undefined ? cursors : []))
+    .flatMap(({ topic, cursors }) => ((topic.place.view ?? topic.timePath) === undefined ? cursors : []))
     .filter(({ range, problem }) => problem === undefined && range?.start === range?.end && range?.end !== 0);
   const untimed = new Set<SearchedTopic>();
   const probe = async ({ topic, partition }: Cursor): Promise<void> => {

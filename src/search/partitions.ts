@@ -21,7 +21,7 @@ import type { End } from './cursor/end.js';
 import { POLL_MS } from './limits.js';
 import { changeProblem, isOfPartition, isTemporary } from './problems.js';
 import type { SearchQuery } from './query.js';
-import type { FindRanges, LogRanges, PartitionRange, SearchedLog } from '../server/samples/ranges.js';
+import type { FindRanges, LogRanges, PartitionRange, SearchedLog, TimeRange } from '../server/samples/ranges.js';
 import type { SearchedTopic } from './searched-topic.js';
 
 interface PartitionsDeps {
@@ -70,7 +70,9 @@ export class Partitions {
   /** Looks up the ranges that aren't known yet. Throws any error that affects more than one partition. */
   async measure(find: FindRanges): Promise<void> {
     const { log, place } = this.topic;
-    const { order, sinceUs, untilUs, offsets } = this.#query;
+    const { order, offsets } = this.#query;
+    this.topic.timePath = await log.findTimePath?.(place.source);
+    const { sinceUs, untilUs }: TimeRange = this.topic.timePath === undefined ? this.#query : {};
     // A search from the start needs no measuring, which can take a pass over the log and fail at corrupt data.
     const isFromStart = order !== 'newest' && sinceUs === undefined && offsets === undefined;
     const unknown = this.cursors.filter(({ isHeldBack }) => isHeldBack === undefined);

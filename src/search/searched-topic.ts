@@ -2,6 +2,7 @@
 import type { Problem } from '../core/error-codes.js';
 import type { Log } from '../server/run/logs/log.js';
 import type { KeyEncoding } from '../core/record/key-encoding.js';
+import type { Path } from '../core/record/path.js';
 import type { OfTopic, SearchTotals } from './query.js';
 import type { SearchedLog } from '../server/samples/ranges.js';
 import { noTotals } from './totals.js';
@@ -37,6 +38,11 @@ export class SearchedTopic {
   isNew = false;
   /** Set if the topic's partitions couldn't be looked up. */
   problem: Problem | undefined;
+  /**
+   * Set if the records are lines with their times in this field. Lines needn't be sorted, so all are read whatever the
+   * time range, and they are delivered in the order of their offsets.
+   */
+  timePath: Path | undefined;
   loss: Loss | undefined;
   keyChoice: KeyChoice | undefined;
   /** With `key` and `latest`: the key's newest record, if that is a tombstone. */

@@ -2,7 +2,8 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { Columns } from '../../src/cli/search/grep/columns.js';
 import { csvLine } from '../../src/engine/scan/lines/format-line.js';
-import { timeAdvice, timeUsAt } from '../../src/cli/search/grep/line-times.js';
+import { timeAdvice } from '../../src/cli/search/grep/line-times.js';
+import { timeUsAt } from '../../src/engine/scan/lines/line-time.js';
 import { isQuick, parseGrepQuery, textOffer } from '../../src/cli/search/grep/question.js';
 import { GrepStatus } from '../../src/cli/search/grep/status.js';
 import { Tally } from '../../src/cli/search/grep/tally.js';

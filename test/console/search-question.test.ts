@@ -83,7 +83,15 @@ function grepFor(params: Record<string, string>, address: string, setting: Parti
   const question = buildSearchQuery(scopeOf({ broker: 'main', stream: 'my shop', ...params })!, params, NOW_MS);
   const source = { kind: 'broker', name: 'main', address } as const;
   const service = { address: 'https://w', path: ['main'] };
-  return grepOf(question, { source, service, hasView: false, proxy: undefined, isLive: false, ...setting });
+  return grepOf(question, {
+    source,
+    service,
+    hasView: false,
+    hasComma: false,
+    proxy: undefined,
+    isLive: false,
+    ...setting,
+  });
 }
 
 test.each([
@@ -122,6 +130,13 @@ test.each([
   expect(grepFor({ topic: 'eu' }, 'kafka://b:1', setting)).toEqual({
     line: 'winnow grep true main/eu --newest --address https://w',
   });
+});
+
+test('a command lists no topics with commas if a name has one', () => {
+  const commandFor = (topics: string): object => grepFor({ topics, order: 'oldest' }, 'iggy://b:1', { hasComma: true });
+  expect(commandFor('a\nb')).toEqual({ line: "winnow grep true 'iggy://b:1/my%20shop/a' 'iggy://b:1/my%20shop/b'" });
+  expect(commandFor('*')).toEqual({ line: "winnow grep true 'iggy://b:1/my%20shop/*'" });
+  for (const topics of ['a,*', 'a,b\nc*']) expect(commandFor(topics)).toHaveProperty('whyNot');
 });
 
 test('a command reads a view at the proxy, and there is none where it would give other records', () => {

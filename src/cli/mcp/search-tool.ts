@@ -42,7 +42,9 @@ const INPUT = z.object({
   since: z
     .string()
     .optional()
-    .describe('From this time on: 2026-01-31T14:30Z, or how long ago: 15m, 2h, 7d. Lines of a file have no such time.'),
+    .describe(
+      'From this time on: 2026-01-31T14:30Z, or how long ago: 15m, 2h, 7d. Lines of a file need a field "time".',
+    ),
   until: z.string().optional().describe('Before this time, written like since.'),
   read_to_end: z
     .boolean()

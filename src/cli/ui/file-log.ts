@@ -16,6 +16,8 @@ import { bytesDigest } from '../../core/digest.js';
 import { refuse } from '../../core/error-codes.js';
 import { PAYLOAD_BYTES_MAX } from '../../core/limits/limits.js';
 import { DEADLINE_MS_MAX } from '../../core/limits/limits.js';
+import type { Path } from '../../core/record/path.js';
+import { BANNER_LINES_MAX, DEFAULT_TIME_FIELD, readLineTimestamp } from '../../engine/scan/lines/line-time.js';
 import { type PlannedPartition, planSegments } from '../../engine/scan/plan/plan-segments.js';
 import type { SegmentSpec } from '../../engine/scan/plan/spec.js';
 import { isWholeObject } from '../../engine/segment/ndjson/recognise.js';
@@ -63,6 +65,8 @@ export class FileLog implements InputReader {
   schema: SchemaInput | undefined;
   /** True if a line isn't UTF-8, so that only ASCII is found there. */
   hasOtherEncoding = false;
+  /** The field that has the time of each line, if the first lines have one. */
+  timePath: Path | undefined;
   /** Set if the input is a broker's segment. */
   segment: InputSource | undefined;
   private readonly input: Exclude<Input, { kind: 'partition' }>;
@@ -146,6 +150,7 @@ export class FileLog implements InputReader {
       let piece = this.pieces.at(-1);
       if (piece === undefined && around.options.each === undefined) this.adviseOn(chunk.text(0));
       this.checkEncoding(chunk);
+      this.timePath ??= this.findTimePath(chunk);
       const position = (next?.position ?? 0) - bytes.length;
       // A scan skips a byte order mark only at the start of a file. A gap of 3 bytes or more between chunks may be such
       // a mark, so everything after the gap is copied.
@@ -222,6 +227,13 @@ export class FileLog implements InputReader {
     if (advice !== undefined) this.around.warn(`${this.input.name} begins with a large document. ${advice}`);
   }
 
+  private findTimePath(chunk: LineChunk): Path | undefined {
+    if (chunk.schemas !== undefined || this.around.options.codec === 'text') return undefined;
+    const path = [DEFAULT_TIME_FIELD];
+    const first = chunk.lines.slice(0, Math.max(BANNER_LINES_MAX - chunk.firstOffset, 0));
+    return first.some((_, at) => readLineTimestamp(chunk.text(at), path) > 0) ? path : undefined;
+  }
+
   private checkEncoding({ bytes, schemas }: LineChunk): void {
     if (this.hasOtherEncoding || schemas !== undefined || isUtf8(bytes)) return;
     this.hasOtherEncoding = true;
@@ -250,7 +262,7 @@ export class FileLog implements InputReader {
 
   private forget(): void {
     [this.pieces, this.segment, this.trouble, this.logId] = [[], undefined, undefined, undefined];
-    this.hasOtherEncoding = false;
+    [this.hasOtherEncoding, this.timePath] = [false, undefined];
     rmSync(join(this.around.folder, this.copyName), { force: true });
     let end!: () => void;
     this.pending ??= { done: new Promise((resolve) => (end = resolve)), end };

@@ -53,6 +53,7 @@ export class FileTopics implements CommandInputs {
     partitions: async (topic) => idsOf(await this.updated(topic)),
     open: (wanted, call) => this.open(wanted, call, storeOf),
     schemasOf: (topic) => this.schemasOf(topic),
+    findTimePath: async (topic) => (await this.findFile(topic))?.timePath,
   });
 
   /** True if the topic is a file or pipe with a line that isn't UTF-8. */
@@ -88,13 +89,18 @@ export class FileTopics implements CommandInputs {
   /** Returns the schema embedded in the topic's Avro file. The list is empty for any other or unknown topic. */
   private async schemasOf(name: TopicName): Promise<SchemaInput[]> {
     const { ownSchemas } = this;
-    const log = name.stream === FILES && this.topics.has(name.topic) && (await this.updated(name));
-    if (!(log instanceof FileLog) || log.schema === undefined) return [];
+    const log = await this.findFile(name);
+    if (log?.schema === undefined) return [];
     const { source } = log.schema;
     const schema = ownSchemas.get(source.schema) ?? { id: SCHEMA_ID_MAX - ownSchemas.size, source };
     ownSchemas.delete(source.schema);
     ownSchemas.set(source.schema, schema);
     return [schema];
+  }
+
+  private async findFile(name: TopicName): Promise<FileLog | undefined> {
+    const log = name.stream === FILES && this.topics.has(name.topic) && (await this.updated(name));
+    return log instanceof FileLog ? log : undefined;
   }
 
   private async updated({ stream, topic }: TopicName): Promise<FileLog | SearchedLog> {

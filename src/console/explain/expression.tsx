@@ -5,17 +5,18 @@ import type { FilterDefinition } from '../../client/client.js';
 import { textOf } from '../deliver/definition.js';
 import { countText } from '../parts/format.js';
 import { Visible } from '../records/value-text.js';
-import { type ShownExplainNode, type ShownFunnelNode, worstOf } from './funnel.js';
+import type { ShownExplainNode, ShownFunnelNode } from './funnel.js';
 
 interface ExpressionProps {
   readonly filter: FilterDefinition;
   /** The tree of results: for one record (an explanation), or counted over a sample (a funnel). */
   readonly root: ShownExplainNode | ShownFunnelNode;
+  readonly marked?: ShownFunnelNode | undefined;
 }
 
 const TRUTHS = { match: '✓ match', no_match: '✕ no match', unknown: '? unknown', none: '– not evaluated' };
 
-export function Expression({ filter, root }: ExpressionProps): VNode {
+export function Expression({ filter, root, marked }: ExpressionProps): VNode {
   const bytes = new TextEncoder().encode(textOf(filter));
   const written = (start: number, end: number): VNode | null => {
     const text = new TextDecoder().decode(bytes.subarray(start, end)).trim();
@@ -25,7 +26,7 @@ export function Expression({ filter, root }: ExpressionProps): VNode {
       </code>
     );
   };
-  const worst = 'rejected' in root && root.children ? worstOf(root) : undefined;
+  const mark = 'match' in root && root.match === 0 ? 'prevents a match' : 'rejects most';
   const partsOf = ({ label, span, children = [] }: ShownExplainNode): ComponentChildren => {
     if (span === undefined)
       return [
@@ -39,12 +40,12 @@ export function Expression({ filter, root }: ExpressionProps): VNode {
     return [...parts, written(ends.at(-1)!, span.end)];
   };
   const draw = (node: ShownExplainNode | ShownFunnelNode): VNode => {
-    const tone = 'rejected' in node ? (node === worst ? 'no_match' : '') : node.truth;
+    const tone = 'rejected' in node ? (node === marked ? 'no_match' : '') : node.truth;
     return (
       <div class={`node ${node.children ? 'branch' : 'leaf'} ${tone ?? ''}`} role="group" aria-label={node.label}>
         <div class="parts">{partsOf(node)}</div>
         {'rejected' in node ? (
-          <Counts node={node} isWorst={node === worst} />
+          <Counts node={node} mark={node === marked && mark} />
         ) : (
           <span class="result">{TRUTHS[node.truth ?? 'none']}</span>
         )}
@@ -54,7 +55,7 @@ export function Expression({ filter, root }: ExpressionProps): VNode {
   return <div class="expression">{draw(root)}</div>;
 }
 
-function Counts({ node, isWorst }: { node: ShownFunnelNode; isWorst: boolean }): VNode {
+function Counts({ node, mark }: { node: ShownFunnelNode; mark: string | false }): VNode {
   const reached = node.match + node.no_match + node.unknown + node.unjudged;
   const others = [
     [node.unknown - node.mismatch, 'unknown'],
@@ -73,7 +74,7 @@ function Counts({ node, isWorst }: { node: ShownFunnelNode; isWorst: boolean }):
       )}
       <span class="result">
         {reached === 0 ? 'not reached' : `true for ${countText(node.match)} of ${countText(reached)}${notes.join('')}`}
-        {isWorst && <b> ▲ rejects most</b>}
+        {mark && <b> ▲ {mark}</b>}
       </span>
     </>
   );

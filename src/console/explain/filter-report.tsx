@@ -17,7 +17,7 @@ import { useLoad } from '../parts/use-load.js';
 import { withRegistry } from '../parts/with-registry.js';
 import { escaped } from '../records/hidden.js';
 import { Expression } from './expression.js';
-import { type ShownFunnelNode, withFix, removeCondition, worstOf } from './funnel.js';
+import { findMark, type Mark, type ShownFunnelNode, withFix, removeCondition } from './funnel.js';
 
 interface FilterReportProps {
   readonly place: TopicLocation;
@@ -39,20 +39,34 @@ export function FilterReport(props: FilterReportProps): VNode {
   const { place, filter, isNoMatch } = props;
   const session = useSession();
   const requestKey = JSON.stringify([place, filter]);
-  const preview = useLoad(() => readPreview(session, place, filter), [requestKey]);
+  const report = useLoad(
+    async (signal) => {
+      const preview = await readPreview(session, place, filter);
+      const findsRecords = async (text: string): Promise<boolean> => {
+        signal.throwIfAborted();
+        return (await readPreview(session, place, { ...filter, dialect: 'cel', filter: text })).matched > 0;
+      };
+      return { preview, mark: await findMark(celTextOf(filter), preview.funnel.root, findsRecords) };
+    },
+    [requestKey],
+  );
   const title = isNoMatch ? 'Why nothing matched' : 'What the filter does';
   return (
     <section class="report stack" aria-label={title}>
       <h2>{title}</h2>
-      <Loaded load={preview}>{(value) => <Findings key={requestKey} {...props} preview={value} />}</Loaded>
+      <Loaded load={report}>{(value) => <Findings key={requestKey} {...props} {...value} />}</Loaded>
     </section>
   );
 }
 
-function Findings(props: FilterReportProps & { preview: Preview }): VNode {
-  const { place, filter, isNoMatch, onFilter, preview } = props;
+function celTextOf(filter: FilterDefinition): string {
+  return filter.dialect === 'cel' ? textOf(filter) : '';
+}
+
+function Findings(props: FilterReportProps & { preview: Preview; mark: Mark | undefined }): VNode {
+  const { place, filter, isNoMatch, onFilter, preview, mark } = props;
   const { examined, matched, funnel, hints = [], fixes = [], warnings = [] } = preview;
-  const text = filter.dialect === 'cel' ? textOf(filter) : '';
+  const text = celTextOf(filter);
   if (examined === 0) return <Notes texts={[EMPTY_SAMPLE, ...listSampleWarnings(preview)]} />;
   if (text === 'true') return <p class="muted">Type a filter to see what each of its conditions does.</p>;
   const { partitions, from, to, key, latest } = currentAddress().params;
@@ -71,7 +85,7 @@ function Findings(props: FilterReportProps & { preview: Preview }): VNode {
   const bare = phrase.trim().replace(/^(["'])(.+)\1$/s, '$2');
   const words = bare.trim().split(/\s+/);
   const isMissingText = phrase !== '' && matched === 0;
-  const worst = isMissingText ? undefined : worstOf(funnel.root);
+  const marked = isMissingText ? undefined : mark?.node;
   return (
     <>
       <p>
@@ -97,7 +111,7 @@ function Findings(props: FilterReportProps & { preview: Preview }): VNode {
           {words.length > 1 && offer('Search for each word', words.map(textSearch).join(' && '))}
         </p>
       ) : (
-        <Expression filter={filter} root={funnel.root} />
+        <Expression filter={filter} root={funnel.root} marked={funnel.root.children && marked} />
       )}
       {matched === 0 && /^[\w.]+ in [\w.]+$/.test(text) && (
         <p class="note">
@@ -107,13 +121,15 @@ function Findings(props: FilterReportProps & { preview: Preview }): VNode {
           {offer('Search for it as text', textSearch(text))}
         </p>
       )}
-      {worst && (
+      {marked && (
         <div class="row">
           <p>
-            {worst === funnel.root ? 'The filter' : 'The marked condition'} rejects {counted(worst.rejected, 'record')}
-            <Examples {...props} of={worst} />
+            {marked === funnel.root ? 'The filter' : 'The marked condition'} rejects{' '}
+            {counted(marked.rejected, 'record')}
+            <Examples {...props} of={marked} />
+            {mark?.hasOtherCause && ' Even without it, no record of the sample matches.'}
           </p>
-          {offer('Search without it', removeCondition(text, funnel.root, worst))}
+          {offer('Search without it', removeCondition(text, funnel.root, marked))}
         </div>
       )}
       {funnel.unjudged.map((group) => (

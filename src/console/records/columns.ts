@@ -44,7 +44,12 @@ export function sizeOf(widthPx: number): TableSize {
   return widthPx < 900 ? 'narrow' : 'wide';
 }
 
-/** The Time, Topic, Partition and Offset columns. Records that are the lines of a file have only an offset. */
+/** True for a line of a file. A record of Iggy has an id, and one of Kafka has a key, which may be null. */
+export function isLine({ id, key, key_text, cut }: SearchRecord): boolean {
+  return [id, key, key_text, cut?.['key'], cut?.['key_text']].every((member) => member === undefined);
+}
+
+/** The Time, Topic, Partition and Offset columns. The lines of a file have no partition, and often no time. */
 export function positionColumns(records: readonly SearchRecord[], size: TableSize): Column[] {
   const hasTimeOrPartition = records.some(({ time, partition }) => time || partition > 0);
   const topicLength = records.reduce((most, { topic = '' }) => Math.max(most, topic.length), 0);
@@ -54,7 +59,8 @@ export function positionColumns(records: readonly SearchRecord[], size: TableSiz
     void columns.push({ name, kind, wanted, least: Math.min(least, wanted) });
   if (hasTimeOrPartition) add('Time', 'time', TIME_LENGTHS[size]);
   if (topicLength > 0) add('Topic', 'topic', clamped(topicLength, 5, ID_LENGTH), TEXT_LEAST);
-  if (hasTimeOrPartition && size !== 'tiny') add('Partition', 'partition', size === 'wide' ? 7 : 4);
+  if (hasTimeOrPartition && size !== 'tiny' && !records.every(isLine))
+    add('Partition', 'partition', size === 'wide' ? 7 : 4);
   if (!hasTimeOrPartition || size !== 'tiny') add('Offset', 'offset', Math.max(digits, 6));
   return columns;
 }

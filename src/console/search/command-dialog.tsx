@@ -62,10 +62,11 @@ export async function loadGrepSetting(
   const entries = source === undefined ? [] : await listOf(winnow.topics(source, { offsets: false }));
   const path = [sourceWord(named, sources), ...(namesStreams(named, entries) ? [question.source.stream] : [])];
   const hasView = entries.some(({ topic, is_view }) => is_view && names.includes(topic));
+  const hasComma = entries.some(({ topic }) => topic.includes(','));
   // No need to test for private views: where they exist, the proxy requires SASL or a client certificate.
   const isOpen = kafka?.address !== undefined && kafka.sasl === undefined && !kafka.needs_certificate;
   const proxy = isOpen ? `${kafka.tls ? 'kafkas' : 'kafka'}://${kafka.address}` : undefined;
-  return { source, hasView, proxy, service: { address, path }, isLive };
+  return { source, hasView, hasComma, proxy, service: { address, path }, isLive };
 }
 
 function GrepLine({ line, isDirect }: { line: string; isDirect: boolean }): VNode {

@@ -15,6 +15,8 @@ export interface GrepSetting {
   readonly source: Source | undefined;
   /** True if the search names a view. */
   readonly hasView: boolean;
+  /** True if a topic of the source has a comma in its name, so that a list such as `a,b` may be misread. */
+  readonly hasComma: boolean;
   /** The address of Winnow's Kafka proxy, if a command can read the view there without a login or a certificate. */
   readonly proxy: string | undefined;
   /** The service's address, and the parts (broker or store, stream) that precede a topic's name in a command for it. */
@@ -28,6 +30,10 @@ export function grepOf(question: SearchQuery, setting: GrepSetting): { line: str
   const server = serverOf(question, setting);
   if (latest && offsets?.end !== undefined) return { whyNot: "It can't take the latest records up to an offset." };
   if (filter.cel_version === 1) return { whyNot: "It can't run a filter with cel_version 1." };
+  // Without a list, each topic is an argument of its own. Patterns can't be: a topic that fits two is printed twice.
+  const mayJoin = !setting.hasComma || (topics.length === 1 && !(topics[0]!.includes(',') && topics[0]!.includes('*')));
+  if (!mayJoin && topics.some((name) => name.includes('*')))
+    return { whyNot: "It can't take these patterns, because a topic's name has a comma." };
 
   const conditions = [
     ...(partitions ? [`record.partition in [${partitions.join(', ')}]`] : []),
@@ -50,8 +56,12 @@ export function grepOf(question: SearchQuery, setting: GrepSetting): { line: str
       ? `--address ${shellWord(service.address)}`
       : source?.schema_registry && `--schema-registry ${shellWord(source.schema_registry)}`,
   ].filter((option) => typeof option === 'string');
-  const atService = [...service.path, topics.join(',')].map(pathPart).join('/');
-  const names = [text || expression, server === undefined ? atService : addressOf(server, question)];
+  const inputs = (mayJoin ? [topics] : topics.map((name) => [name])).map((list) =>
+    server === undefined
+      ? [...service.path, list.join(',')].map(pathPart).join('/')
+      : addressOf(server, question.source.stream, list),
+  );
+  const names = [text || expression, ...inputs];
   return { line: commandText(text ? 'winnow grep -iF' : 'winnow grep', names, ...options) };
 }
 
@@ -62,9 +72,8 @@ export function serverOf({ topics }: SearchQuery, { source, hasView, proxy }: Gr
   return topics === undefined ? proxy : undefined;
 }
 
-function addressOf(server: string, { source, topics = [source.topic!] }: SearchQuery): string {
-  const stream = server.startsWith('iggy') ? `/${encodeURIComponent(source.stream)}` : '';
-  const path = `${stream}/${topics.map(encodeURIComponent).join(',')}`;
+function addressOf(server: string, stream: string, topics: readonly string[]): string {
+  const path = `${server.startsWith('iggy') ? `/${encodeURIComponent(stream)}` : ''}/${topics.map(encodeURIComponent).join(',')}`;
   return server.replace(/\/?(?=\?|$)/, () => path);
 }
 

@@ -20,6 +20,12 @@ export const EXPORT_BYTES_MAX = 500_000_000;
 /** Text moves into a blob in parts of this length, so that the page's own memory stays small. */
 const PART_LENGTH = 1_000_000;
 
+/** Without it, Excel doesn't read a CSV file as UTF-8. */
+const BYTE_ORDER_MARK = '\uFEFF';
+
+/** The folders and the extension in the name of a topic that is a file, such as `logs/orders.jsonl.gz`. */
+const FOLDERS_AND_EXTENSION = /^.*\/(?=.)|(?<=.)\.(?:jsonl|ndjson|json|csv)(?:\.gz|\.zst)?$/gi;
+
 const FIRST_COLUMNS = ['record.time', 'record.partition', 'record.offset'];
 
 export class Export {
@@ -57,7 +63,7 @@ export class Export {
     this.#format = format;
     this.#bytesMax = bytesMax;
     this.reading = new SearchReader(winnow, question, { onChange, onRecord });
-    if (format === 'csv') this.#write(`${names.map((name) => csvCell(name)).join(',')}\r\n`);
+    if (format === 'csv') this.#write(`${BYTE_ORDER_MARK}${names.map((name) => csvCell(name)).join(',')}\r\n`);
   }
 
   get bytes(): number {
@@ -80,7 +86,8 @@ export class Export {
   }
 
   file(): File {
-    const name = `${this.isWhole ? '' : 'INCOMPLETE-'}${this.reading.options.source.topic ?? 'topics'}.${this.#format}`;
+    const stem = this.reading.options.source.topic?.replaceAll(FOLDERS_AND_EXTENSION, '') ?? 'topics';
+    const name = `${this.isWhole ? '' : 'INCOMPLETE-'}${stem}.${this.#format}`;
     return new File([...this.#parts, this.#text], name, {
       type: this.#format === 'csv' ? 'text/csv' : 'application/x-ndjson',
     });

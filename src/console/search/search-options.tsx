@@ -11,8 +11,10 @@ interface SearchOptionsProps {
   readonly params: Params;
   readonly question: SearchQuery | undefined;
   readonly partitionCount: number | undefined;
-  /** True for the lines of a file, which have neither times nor keys. */
+  /** True for a file whose records have no times. */
   readonly isTimeless: boolean;
+  /** True for a file, whose records have no keys. */
+  readonly isKeyless: boolean;
   readonly hasUndecoded: boolean;
   readonly onChange: (changes: Params) => void;
 }
@@ -25,7 +27,7 @@ const LIVE_ON = { live: '1', until: undefined, from: undefined, to: undefined, l
  * On a phone, controls with the class `optional` are collapsed. A control that is narrowing the search never has it.
  */
 export function SearchOptions(props: SearchOptionsProps): VNode {
-  const { params, question, partitionCount, isTimeless, hasUndecoded, onChange } = props;
+  const { params, question, partitionCount, isTimeless, isKeyless, hasUndecoded, onChange } = props;
   const codecs = useSession().capabilities.codecs.filter((name) => name !== 'headers_only');
   const { codec, partitions, from, to, key } = params;
   const isLatest = params['latest'] === '1';
@@ -40,7 +42,7 @@ export function SearchOptions(props: SearchOptionsProps): VNode {
           onChoose={(name) => onChange({ codec: name === 'auto' ? undefined : name })}
         />
       )}
-      {(!isTimeless || key) && (
+      {(!isKeyless || key) && (
         <input
           class={key ? 'key' : 'key optional'}
           aria-label="Key"
@@ -51,7 +53,7 @@ export function SearchOptions(props: SearchOptionsProps): VNode {
           onChange={({ currentTarget: { value } }) => onChange({ key: value || undefined })}
         />
       )}
-      {(!isTimeless || isLatest) && (
+      {(!isKeyless || isLatest) && (
         <button
           class={isLatest ? undefined : 'optional'}
           aria-pressed={isLatest}

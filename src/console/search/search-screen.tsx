@@ -27,6 +27,7 @@ import { toRequestFields, type TopicLocation, recordText } from '../parts/place.
 import { useSession } from '../parts/session.js';
 import { Empty, Problem } from '../parts/states.js';
 import { errorOf, listOf, useLoad } from '../parts/use-load.js';
+import { isLine } from '../records/columns.js';
 import { RecordPanel } from '../records/record-panel.js';
 import { SidePanel } from '../records/side-panel.js';
 import { SavedPicker } from '../saved/saved-list.js';
@@ -127,12 +128,16 @@ function ScopeSearch({ scope, params }: { scope: SearchScope; params: Params }):
   const isNarrow = useIsNarrow();
   useSlashKey();
   useKeptFocus();
-  // Lines of a file all have the time 0. That is remembered, so that the controls don't flicker with each search.
-  const isTimeless = useRef(false);
-  if (place && run?.rows.length) isTimeless.current = run.rows.every(({ timestamp }) => Number(timestamp) === 0);
+  // What the records of a file lack is remembered, so that the controls don't flicker with each search.
+  const [isTimeless, isKeyless] = [useRef(false), useRef(false)];
+  if (place && run?.rows.length) {
+    isTimeless.current = run.rows.every(({ timestamp }) => Number(timestamp) === 0);
+    isKeyless.current = isTimeless.current || run.rows.every(isLine);
+  }
 
   const status = run && statusOf(run, Date.now());
   const isText = isPlainText(draft);
+  const isOutdated = draft.q !== q || draft.as !== as;
   const onColumns = (chosen: readonly string[]): void => change({ columns: chosen.join('\n') || undefined });
   const onCondition = (condition: string): void => submit(narrowed(draft, condition));
   const onFilter = (text: string): void => submit(typedAs('filter', text));
@@ -156,9 +161,7 @@ function ScopeSearch({ scope, params }: { scope: SearchScope; params: Params }):
   const mayDeliver = place !== undefined && !isView && !isFilterError((run?.live ?? run?.past)?.error);
   const deliveries = (...wanted: DeliveryKind[]): VNode | false => {
     const kinds = mayDeliver ? wanted.filter((kind) => isOffered(session, kind, place)) : [];
-    return (
-      kinds.length > 0 && <DeliverActions kinds={kinds} place={place!} filter={filter} isOutdated={draft.q !== q} />
-    );
+    return kinds.length > 0 && <DeliverActions kinds={kinds} place={place!} filter={filter} isOutdated={isOutdated} />;
   };
   const advanced = deliveries('saved', 'group');
   const hasNothing = run === undefined || (run.rows.length === 0 && ['ended', 'failed'].includes(run.past.phase));
@@ -177,7 +180,14 @@ function ScopeSearch({ scope, params }: { scope: SearchScope; params: Params }):
             {isFolded ? 'More' : 'Less'}
           </button>
           <div class="row search-actions optional">
-            {run && <ExportActions question={run.question} columns={columns} isLive={isLive(params)} />}
+            {run && (
+              <ExportActions
+                question={run.question}
+                columns={columns}
+                isLive={isLive(params)}
+                onOpen={() => isOutdated && submit(draft)}
+              />
+            )}
             {(advanced || session.me.may('filter:read')) && (
               <button class="quiet" aria-pressed={isAdvanced} onClick={() => setAdvanced(!isAdvanced)}>
                 Advanced
@@ -226,6 +236,7 @@ function ScopeSearch({ scope, params }: { scope: SearchScope; params: Params }):
             question={run?.question}
             partitionCount={entry?.partition_count}
             isTimeless={isTimeless.current}
+            isKeyless={isKeyless.current}
             hasUndecoded={Boolean(sample.value?.undecoded.length)}
             onChange={onRange}
           />

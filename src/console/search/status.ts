@@ -74,7 +74,7 @@ export function statusOfReading(reading: SearchReader, whyFull?: string, overlap
     ...(reading.progress?.warnings ?? []).map(({ hint }) => hint),
   ];
   if (doubts.length === 0) return status;
-  return { text: [status.text, ...doubts].join(' '), tone: status.tone === 'bad' ? 'bad' : 'warn' };
+  return { ...status, text: [status.text, ...doubts].join(' '), tone: status.tone === 'bad' ? 'bad' : 'warn' };
 }
 
 /** Says why there may be matches that the search can't give. */

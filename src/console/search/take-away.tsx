@@ -17,18 +17,24 @@ interface ExportActionsProps {
   readonly columns: readonly string[];
 }
 
-export function ExportActions({ question, columns, isLive }: ExportActionsProps & { isLive: boolean }): VNode {
+/** `onOpen` is called before a dialog opens. It must bring `question` up to date with the filter box. */
+export function ExportActions(props: ExportActionsProps & { isLive: boolean; onOpen: () => void }): VNode {
+  const { question, columns, isLive, onOpen } = props;
   const { me } = useSession();
   const [open, setOpen] = useState<'export' | 'command'>();
+  const show = (dialog: typeof open): void => {
+    onOpen();
+    setOpen(dialog);
+  };
   const close = (): void => setOpen(undefined);
   return (
     <>
       {me.info.may_export && (
-        <button class="quiet" onClick={() => setOpen('export')}>
+        <button class="quiet" onClick={() => show('export')}>
           Export
         </button>
       )}
-      <button class="quiet" onClick={() => setOpen('command')}>
+      <button class="quiet" onClick={() => show('command')}>
         Copy as command
       </button>
       {open === 'export' && <ExportDialog question={question} columns={columns} onClose={close} />}
@@ -101,7 +107,7 @@ function ExportDialog({ question, columns, onClose }: ExportActionsProps & { onC
             {isBusy ? 'Stop' : 'Continue'}
           </button>
         )}
-        {!isBusy && !isWhole && reading.matches > 0 && (
+        {!isBusy && !isWhole && (reading.matches > 0 || reading.phase === 'ended') && (
           <button type="button" onClick={() => saveFile(job.file())}>
             Save as {job.file().name}
           </button>

@@ -13,6 +13,7 @@ import type { FrameFormat } from '../segment/formats.js';
 import type { CompiledFilterEntry } from './compile/compile.js';
 import { policyFor } from './fault-policy.js';
 import { KeyCollector, KeyTest, OffsetMask } from './latest.js';
+import { readLineTimestamp } from './lines/line-time.js';
 import type { SearchSpec } from './plan/spec.js';
 import { type ExaminedTimes, RUN_RECORDS } from './task.js';
 
@@ -27,6 +28,7 @@ export class SearchProgram implements Program {
   readonly #readsOnlyTimes: boolean;
   readonly #sinceUs: number;
   readonly #untilUs: number;
+  readonly #timePath: SearchSpec['timePath'];
   readonly #histogram: Histogram | undefined;
   readonly #keys: KeyCollector | undefined;
   readonly #key: KeyTest | undefined;
@@ -40,6 +42,8 @@ export class SearchProgram implements Program {
   readonly #runs: TimeRun[] = [];
   /** The current record. It is noted only once the scan is past it, because a record that stops a page isn't counted. */
   readonly #record = { offset: Infinity, timeUs: 0, matched: 0, isCandidate: false };
+  /** The current line's time, from `#timePath`. The runs ignore it, so that lines stay in the order of their offsets. */
+  #lineUs = 0;
 
   constructor(program: Program, spec: SearchSpec, format: FrameFormat) {
     const { isInverted, bucketUs, sinceUs = 0, untilUs = Infinity, readsOnlyTimes, readsOnlyKeys, onlyOffsets } = spec;
@@ -48,6 +52,7 @@ export class SearchProgram implements Program {
     this.#readsOnlyTimes = readsOnlyTimes === true;
     this.#sinceUs = sinceUs;
     this.#untilUs = untilUs;
+    this.#timePath = spec.timePath;
     this.#order.isBrokerTime = format === 'iggy';
     this.#histogram = bucketUs === undefined ? undefined : new Histogram(bucketUs);
     this.#keys = readsOnlyKeys === true ? new KeyCollector(format) : undefined;
@@ -101,6 +106,8 @@ export class SearchProgram implements Program {
     if (record.offset < entry!.offset) this.#countRecord();
     record.offset = entry!.offset;
     record.timeUs = entry!.timestampHigh * 2 ** 32 + entry!.timestampLow;
+    if (this.#timePath !== undefined)
+      this.#lineUs = readLineTimestamp(bytes.subarray(payloadStart, payloadEnd), this.#timePath);
     this.#judged = this.#isInside() ? 1 : 0;
     if (this.#judged === 0) return;
     this.#keys?.add(bytes, headersStart, headersEnd, marks ?? 0, record);
@@ -152,7 +159,7 @@ export class SearchProgram implements Program {
 
   /** True if it needs the bytes of records that the filter would rule out. */
   get #needsEveryRecord(): boolean {
-    return this.#isInverted || this.#keys !== undefined || this.#key !== undefined;
+    return this.#isInverted || this.#keys !== undefined || this.#key !== undefined || this.#timePath !== undefined;
   }
 
   #rejectedRows(frames: FrameTable, bytes: Uint8Array, from: number, end: number): number {
@@ -162,7 +169,7 @@ export class SearchProgram implements Program {
 
   /** True if the current record is in the search's time range. A record without a timestamp counts as inside. */
   #isInside(): boolean {
-    const { timeUs } = this.#record;
+    const timeUs = this.#record.timeUs + this.#lineUs;
     return !this.#readsOnlyTimes && ((timeUs >= this.#sinceUs && timeUs < this.#untilUs) || timeUs === 0);
   }
 
@@ -208,7 +215,7 @@ export class SearchProgram implements Program {
     run.records += 1;
     if (timeUs < run.lowestUs) run.lowestUs = timeUs;
     if (timeUs > run.highestUs) run.highestUs = timeUs;
-    if (this.#isInside()) this.#histogram?.add(timeUs, 1, matched);
+    if (this.#isInside()) this.#histogram?.add(timeUs + this.#lineUs, 1, matched);
     else this.#outside += 1;
     if (this.#untilUs < Infinity && timeUs > 0) this.#noteOrder();
   }

@@ -67,7 +67,7 @@ function findingsOf(
   faultsOfView: readonly RecordFault[],
 ): Finding[] {
   const { partition, isNewest } = cursor;
-  const { label } = cursor.topic;
+  const { label, timePath } = cursor.topic;
   const findings: Finding[] = [];
   const skipped = sumOf(pages, 'skipped_offsets');
   if (skipped > 0) {
@@ -97,7 +97,7 @@ function findingsOf(
       // PERF: grep's lines go to no other task, so they can share the buffers of Node's pool.
       const frame = isPrinted && lines?.isLog === true ? Buffer.from(one.frame) : new Uint8Array(one.frame);
       const record = { partition, offset, format, hasPayload, frame, fault: one.fault };
-      add(offset, one.fault, Object.assign(record, label, isPrinted && { isPrinted }));
+      add(offset, one.fault, Object.assign(record, label, isPrinted && { isPrinted }, timePath && { timePath }));
     }
     const reasons = new Map(unevaluated.map(({ offset, reason }) => [offset, reason]));
     if (frames === undefined)

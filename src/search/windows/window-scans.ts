@@ -15,6 +15,7 @@ import { asRefusal, type Problem, Refusal, refuse } from '../../core/error-codes
 import { WINDOW_WORK_MAX } from '../../core/limits/expression-limits.js';
 import { COUNT_MAX, DEADLINE_MS_MAX, OFFSET_MAX } from '../../core/limits/limits.js';
 import { stampOfIdentity } from '../../core/log-identity.js';
+import type { Path } from '../../core/record/path.js';
 import type { LogState } from '../../core/same-log.js';
 import { refuseClientGone } from '../../server/run/acquire.js';
 import type { WantedChunk } from '../../server/run/chunks-run.js';
@@ -23,6 +24,7 @@ import type { RequestContext, PreparedScan, UnadmittedRequest } from '../../serv
 import type { Runner } from '../../server/run/runner.js';
 import type { FilterProgress, PlainSink, ScanBegin } from '../../server/run/sink.js';
 import { nextChunk, type PlannedScan, widened } from '../../server/run/slice-driver.js';
+import { allFields } from '../../engine/scan/count/row.js';
 import type { PlainPage } from '../../engine/scan/pages/plain-page.js';
 import { withSchemas } from '../../engine/scan/plan/plan-schemas.js';
 import type { ScanQuery, TopicLocation } from '../../engine/scan/plan/query.js';
@@ -249,7 +251,7 @@ export class WindowScans {
 
   #queryFor(window: Window): ScanQuery {
     const { cursor, start, to, isOpenEnded, seeksCut } = window;
-    const { place, log } = cursor.topic;
+    const { place, log, timePath } = cursor.topic;
     return this.#queryOf({
       place: { ...place, partition_id: cursor.partition },
       start,
@@ -257,8 +259,9 @@ export class WindowScans {
       // A remote log needs no `end`: its chunk reader already stops at the end of the window.
       end: isOpenEnded || log.openChunks !== undefined ? undefined : to,
       reply: replyOf(this.#query),
-      countBy: place.view === undefined ? this.#countBy : undefined,
-      lines: place.view === undefined && replyOf(this.#query) === 'records' ? this.#query.lines : undefined,
+      countBy: place.view === undefined && this.#countBy ? withTimePath(this.#countBy, timePath) : undefined,
+      lines:
+        (place.view ?? timePath) === undefined && replyOf(this.#query) === 'records' ? this.#query.lines : undefined,
       budgets: budgetsOf(window),
     });
   }
@@ -319,16 +322,28 @@ function budgetsOf({ findings, examined, bytes }: Window): NonNullable<ScanQuery
   return { count, pages, max_examined: examined, max_examined_bytes: bytes, ...UNLIMITED };
 }
 
-/** With `follow`, `since` isn't applied to each record: a new record is delivered even if its timestamp is older. */
+/** Returns undefined if the matches must be delivered to be counted, since only that gives a line its `record.time`. */
+function withTimePath(rows: RowSpec, timePath: Path | undefined): RowSpec | undefined {
+  if (timePath === undefined) return rows;
+  if (allFields(rows).some(({ root, path }) => root === 'record' && path[0] === 'time')) return undefined;
+  return rows.everyMs === undefined ? rows : { ...rows, timePath };
+}
+
+/**
+ * With `follow`, `since` isn't applied to each record: a new record is delivered even if its timestamp is older. Lines
+ * are the exception, because `since` hasn't narrowed their range of offsets.
+ */
 function searchSpecOf(query: SearchQuery, { cursor, kind, from, examined, bucketUs }: Window): SearchSpec {
   const { isInverted = false, follow, sinceUs, untilUs, takeKeys, key } = query;
+  const { timePath } = cursor.topic;
   return {
     isInverted,
     workMax: WINDOW_WORK_MAX,
     resumesByOffset: cursor.topic.log.lacksIndex !== true,
     bucketUs,
-    sinceUs: follow === true ? undefined : sinceUs,
+    sinceUs: follow === true && timePath === undefined ? undefined : sinceUs,
     untilUs,
+    timePath: (sinceUs ?? untilUs ?? bucketUs) === undefined ? undefined : timePath,
     readsOnlyTimes: kind === 'ahead',
     readsOnlyKeys: takeKeys !== undefined,
     onlyKey: key,

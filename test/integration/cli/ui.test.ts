@@ -47,7 +47,18 @@ const FILES = {
   'iggy.log': segmentOf(texts(0, 9)),
 };
 
+const TIMED = [
+  '{"inner":{"time":"2026-01-31T10:00:00Z"}}',
+  '{"time":"2026-01-31T09:00:00Z"}',
+  '{"time":"2026-01-31 08:00:00,123"}',
+  '{"time":"31/Jan/2026:08:30:00 +0100"}',
+  `{"time":${Date.parse('2026-01-31T08:59:59Z')}}`,
+  '{"time":"soon"}',
+  '{"time":"2026-01-31T11:00:00Z"}',
+];
+
 const folder = newFolder();
+writeUnder(folder, 'timed.jsonl', `${TIMED.join('\n')}\n`);
 for (const [name, content] of Object.entries(FILES)) writeUnder(folder, name, content);
 for (const name of ['java-snappy.avro', 'fastavro-zstandard.avro'])
   cpSync(join(FIXTURES, 'avro-files', name), join(folder, name));
@@ -167,6 +178,14 @@ describe('the current folder', () => {
   it('refuses a time range for records without times', async () => {
     for (const name of ['large.ndjson', 'java-snappy.avro'])
       await expect(found(ui, name, { since: new Date(1) })).rejects.toThrow('have no times');
+  });
+
+  it('finds the lines of a time range in any order, and always those without a time', async () => {
+    const range = { since: new Date('2026-01-31T08:00:00Z'), until: new Date('2026-01-31T09:00:00Z') };
+    const wanted = [0, 2, 4, 5].map((at) => TIMED[at]);
+    expect(await found(ui, 'timed.jsonl', range)).toEqual(wanted);
+    expect(await found(ui, 'timed.jsonl', { ...range, order: 'newest' })).toEqual(wanted.toReversed());
+    expect(await found(ui, 'timed.jsonl', { until: range.since })).toEqual([0, 3, 5].map((at) => TIMED[at]));
   });
 
   it('lets a group read a file and store its offset', async () => {

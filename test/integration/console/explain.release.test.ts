@@ -29,7 +29,7 @@ it('appears by itself, draws the funnel on the text, and applies a hint', async 
   const page = await stage.search('fleet', { q: LOW });
   expect(await partOf(page, 'type == "é😀"').textContent()).toBe('type == "é😀"true for 4 of 5');
   expect(await partOf(page, 'battery.percent < 20').textContent()).toBe(
-    'battery.percent < 20true for 0 of 3 · 1 unknown · 2 of the wrong type ▲ rejects most',
+    'battery.percent < 20true for 0 of 3 · 1 unknown · 2 of the wrong type ▲ prevents a match',
   );
   const written = await partOf(page, '&&').locator('code').allTextContents();
   expect(written.join('').replaceAll(' ', '')).toBe(LOW.replaceAll(' ', ''));
@@ -40,7 +40,7 @@ it('appears by itself, draws the funnel on the text, and applies a hint', async 
   await expectSoon(() => paramOf(page, 'q')).toBe(LOW.replace('battery.percent', 'double(battery.percent)'));
 });
 
-it('links to rejected records, and searches without the condition that rejects most', async () => {
+it('links to rejected records, and searches without the marked condition', async () => {
   const page = await stage.search('fleet', { q: LOW });
   await reportOf(page).getByRole('link', { name: '0:2' }).click();
   expect([paramOf(page, 'q'), paramOf(page, 'record')]).toEqual([LOW, '0:2']);
@@ -91,7 +91,7 @@ it('shows the labels of a filter in a JSON language, and says where a broken rec
   const filter = { v: 1, evaluator_version: 1, codec: 'json', expr };
   const { id } = await stage.winnow.filters.register({ name: 'no-battery', dialect: 'laser', filter });
   const page = await stage.open('filter', { id: String(id), store: 'shop', stream: 'shop', topic: 'damaged' });
-  expect(await partOf(page, 'battery is absent').textContent()).toContain('true for 0 of 1 ▲ rejects most');
+  expect(await partOf(page, 'battery is absent').textContent()).toContain('true for 0 of 1 ▲ prevents a match');
   await reportOf(page).getByText('The sample ends early, because record 0:1 stops the filter').waitFor();
   await shoot(page, 'why-laser');
 });

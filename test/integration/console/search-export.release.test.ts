@@ -60,7 +60,7 @@ it('keeps a 19-digit id exact in the table, a click, the URL and both exports, a
   ]);
   const csv = await saved(page, () => startExport(page, /CSV/));
   expect(csv.text.split('\r\n').map((line) => line.replace(/^1970[^,]*/, 'TIME'))).toEqual([
-    'record.time,record.partition,record.offset,id,note,sum',
+    '\uFEFFrecord.time,record.partition,record.offset,id,note,sum',
     `TIME,0,0,${ID},'=1+1,-5`,
     `TIME,0,2,${ID},LONG,`,
     '',

@@ -7,6 +7,7 @@
 import { refuse } from '../../../core/error-codes.js';
 import { hidesFields } from '../../../core/options/filter-options.js';
 import { LINE_BYTES_MAX } from '../../../engine/scan/lines/limits.js';
+import { BANNER_LINES_MAX, timeUsAt } from '../../../engine/scan/lines/line-time.js';
 import { HIDING_CODECS } from '../../faults.js';
 import { bytesFrom, tracked } from '../../input/bytes.js';
 import { withDockerLines } from '../../input/docker.js';
@@ -16,7 +17,7 @@ import { otherTextKind } from '../../input/text-kind.js';
 import { troubleText } from '../../input/trouble.js';
 import { EncodingWatch } from './encoding.js';
 import type { InputReports } from './input-reports.js';
-import { noTimeText, timeAdvice, timeUsAt } from './line-times.js';
+import { noTimeText, timeAdvice } from './line-times.js';
 import { sampleLines } from './sampling.js';
 import type { LineWork } from './search.js';
 import type { Selection } from './selection.js';
@@ -30,7 +31,7 @@ const NEWEST_NEEDS_LOG =
 const NO_KEYS = 'needs the keys of a Kafka log, and this input has none.';
 
 /** The most lines and bytes to buffer while looking for the first timestamp, past a program's startup banner. */
-const BANNER_MAX = { lines: 1000, bytes: 1024 * 1024 };
+const BANNER_MAX = { lines: BANNER_LINES_MAX, bytes: 1024 * 1024 };
 
 export class LineReading {
   private readonly run: GrepRun;

@@ -6,11 +6,8 @@ import { shellWord } from '../../../core/shell-word.js';
 import { EXPRESSIONS } from '../../../engine/filter/dialect/dialects.js';
 import { shown } from '../../../engine/filter/dialect/filter-reader.js';
 import { parseRowField } from '../../../engine/scan/count/fields.js';
-import { parseLineTime, parseTimeText } from '../../../engine/scan/lines/line-time.js';
+import { DEFAULT_TIME_FIELD, parseTimeText } from '../../../engine/scan/lines/line-time.js';
 import type { GrepArguments } from './arguments.js';
-
-/** The time field in Winnow's audit and service logs, and in those of pino and Go's slog. */
-export const DEFAULT_TIME_FIELD = 'time';
 
 /** A time of day at the end of a JSON string. A zone such as `+01:00` has only one colon. */
 const ENDS_WITHOUT_ZONE = /:\d\d:\d\d([.,]\d+)? ?\]?"$/;
@@ -27,11 +24,6 @@ export function timePathOf({ since, until, every, timeField }: GrepArguments): P
   const { root, path, inner } = parseRowField(timeField ?? DEFAULT_TIME_FIELD, '--time-field');
   if (root === 'payload' && inner === undefined) return path;
   return refuse('invalid_request', `--time-field takes one field of the payload, such as meta.ts, not "${timeField}".`);
-}
-
-/** Returns microseconds since 1970, or undefined if the payload has no time there. */
-export function timeUsAt(json: string | undefined, path: Path): number | undefined {
-  return parseLineTime(textAt(json, path));
 }
 
 /** Says that the payload's time is read as UTC, if that time has no zone and the machine has another zone. */

@@ -8,14 +8,14 @@
 import { freeBytes } from '../../../core/free-bytes.js';
 import type { Path } from '../../../core/record/path.js';
 import { formatRecord, formatRow, partsToPrint } from '../../../engine/scan/lines/format-line.js';
-import { isInRange } from '../../../engine/scan/lines/line-time.js';
+import { isInRange, timeUsAt } from '../../../engine/scan/lines/line-time.js';
 import type { CountedRun } from '../../../engine/scan/pages/plain-page.js';
 import type { LinePrint, RowSpec } from '../../../engine/scan/plan/spec.js';
 import { TOO_LARGE_DECODED } from '../../faults.js';
 import { troubleText } from '../../input/trouble.js';
 import { isTooLarge } from '../payloads.js';
 import type { InputReports } from './input-reports.js';
-import { noTimeText, timeUsAt, zoneNote } from './line-times.js';
+import { noTimeText, zoneNote } from './line-times.js';
 import { PrintedLines, type PrintedRecord } from './printed-lines.js';
 import { faultOf, noteMissingSchema } from './record-faults.js';
 import type { InputReport } from './report.js';

@@ -9,6 +9,7 @@
  */
 import { ORDINARY_PAYLOAD_BYTES } from '../../../core/limits/limits.js';
 import { Frame } from '../../segment/frame.js';
+import { readLineTimestamp } from '../lines/line-time.js';
 import type { Counted, MatchCounter } from '../output.js';
 import type { RowField, RowSpec } from '../plan/spec.js';
 import type { CountedRun } from '../pages/plain-page.js';
@@ -37,6 +38,8 @@ export class Counter implements MatchCounter {
   /** The row of `spec.fields` for every record, if those fields are the same in the whole partition. */
   private readonly onlyRow: CountedRow | null;
   private run: OpenRun;
+  /** The current match's time, if `spec.timePath` is set. */
+  private lineUs: number | undefined;
   /** The last match's time interval, and a cache from each row to the same row with that interval in front. */
   private intervalMs = NaN;
   private readonly inInterval = new Map<CountedRow, CountedRow>();
@@ -72,9 +75,12 @@ export class Counter implements MatchCounter {
     // Nothing is counted before this, because the match may still be declined.
     const decoded = isFound ? undefined : this.decode(bytes, frame);
     if (typeof decoded === 'string') return decoded;
+    const { timePath } = this.parts.spec;
+    if (timePath !== undefined)
+      this.lineUs = readLineTimestamp(bytes.subarray(frame.payloadStart, frame.payloadEnd), timePath);
     for (let at = 0; at < found.length; at++) {
       const row = found[at]!;
-      if (row === null) this.run.addDecoded(at, decoded!, this.parts.lines?.timeUs ?? decoded!.timeUs);
+      if (row === null) this.run.addDecoded(at, decoded!, this.lineUs ?? this.parts.lines?.timeUs ?? decoded!.timeUs);
       else if (at === 0) this.addCombined(row, frame);
       else this.run.addValue(at - 1, row);
     }
@@ -96,13 +102,13 @@ export class Counter implements MatchCounter {
     const { spec } = this.parts;
     const { combined } = this.run;
     if ('text' in row) combined.add(spec.everyMs === undefined ? row : this.timed(row, frame));
-    else combined.add(combined.rowOf(withInterval(spec, this.timeUsOf(frame), row)));
+    else combined.add(combined.rowOf(withInterval(spec, this.lineUs ?? this.timeUsOf(frame), row)));
   }
 
   private timed(row: CountedRow, frame: Frame): CountedRow {
     const { spec } = this.parts;
     const { inInterval } = this;
-    const timeUs = this.timeUsOf(frame);
+    const timeUs = this.lineUs ?? this.timeUsOf(frame);
     const intervalMs = intervalOf(timeUs, spec.everyMs!);
     if (intervalMs !== this.intervalMs) inInterval.clear();
     this.intervalMs = intervalMs;

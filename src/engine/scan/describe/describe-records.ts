@@ -9,6 +9,7 @@ import { base64Of } from '../../segment/header-reply.js';
 import type { ScanCompiler } from '../compile/compile.js';
 import { OpenRun } from '../count/open-run.js';
 import { allFields, needsKey, needsPayload, RecordRows, UNREAD } from '../count/row.js';
+import { readLineTimestamp } from '../lines/line-time.js';
 import { frameHead, printedFrame } from '../pages/plain-page.js';
 import type { DescribeReply, DescribeTask, FoundRecord } from '../task.js';
 import { type ReadableKey, type RecordDecoder, splitDeliveredRecord } from './record-decoder.js';
@@ -81,7 +82,9 @@ export function describeRecords(compiler: ScanCompiler, task: DescribeTask, cloc
 export type Found = ReturnType<typeof foundOf>;
 
 export function foundOf(delivered: FoundRecord, topic?: string) {
-  const { record, payload } = splitDeliveredRecord(delivered);
+  const { timePath } = delivered;
+  const { record: stored, payload } = splitDeliveredRecord(delivered);
+  const record = timePath && payload ? { ...stored, timestamp: BigInt(readLineTimestamp(payload, timePath)) } : stored;
   return { record, payload, topic: delivered.topic ?? topic, partition: delivered.partition, fault: delivered.fault };
 }
 

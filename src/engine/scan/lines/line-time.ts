@@ -1,7 +1,16 @@
-/** Lines have no times of their own, so `--since`, `--until` and `--every` of `winnow grep` read them from a field. */
-import { stringOf } from '../../../core/json/text-at.js';
+/** Lines have no times of their own, so `winnow grep` and searches of a command's files read them from a field. */
+import { stringOf, textAt } from '../../../core/json/text-at.js';
+import type { Path } from '../../../core/record/path.js';
 import { type Nanos, parseTime, timeOfCount } from '../../filter/term-times.js';
 import type { LineTimes } from '../plan/spec.js';
+
+/** The time field in Winnow's audit and service logs, and in those of pino and Go's slog. */
+export const DEFAULT_TIME_FIELD = 'time';
+
+/** A file has times if one of this many first lines has a time. Those before it may be a program's startup banner. */
+export const BANNER_LINES_MAX = 1000;
+
+const UTF8 = new TextDecoder();
 
 /** The unit of an epoch timestamp, by its number of digits. That holds for the years 2001 to 2286. */
 const UNITS: Readonly<Record<number, string>> = { 10: 's', 13: 'ms', 16: 'us', 19: 'ns' };
@@ -25,6 +34,21 @@ const COLON = 0x3a;
 
 /** The text before and after the time of day in the last time that had both, and when that day began. */
 let lastDay = { date: '', zone: '', startUs: undefined as number | undefined };
+
+/** Returns microseconds since 1970, or undefined if the payload has no time there. */
+export function timeUsAt(json: string | undefined, path: Path): number | undefined {
+  return parseLineTime(textAt(json, path));
+}
+
+/** Returns a line's time as the timestamp of a record, which is 0 for none. The line may be malformed. */
+export function readLineTimestamp(line: Uint8Array, path: Path): number {
+  try {
+    return Math.max(timeUsAt(UTF8.decode(line), path) ?? 0, 0);
+  } catch (thrown) {
+    if (thrown instanceof SyntaxError) return 0;
+    throw thrown;
+  }
+}
 
 /** Reads a JSON value. Returns microseconds since 1970, or undefined if it is no time. */
 export function parseLineTime(json: string = ''): number | undefined {

@@ -6,6 +6,7 @@
  * page stays in memory.
  */
 import { bufferOf } from '../../../core/record/buffer-of.js';
+import type { Path } from '../../../core/record/path.js';
 import { type FrameFormat, REPLY_FORMATS } from '../../segment/formats.js';
 import type { RecordParts } from '../../segment/record-parts.js';
 import type { PageFrame } from '../../../api/page.js';
@@ -42,6 +43,8 @@ export interface DeliveredRecord {
   readonly frame: Uint8Array;
   /** Why the filter couldn't judge the record. Undefined for a match. */
   readonly fault?: string | undefined;
+  /** For a line that a search has found: the field that has its time. */
+  readonly timePath?: Path;
 }
 
 /** Returns the records of a page in the order of their offsets. Printed lines are left out. */

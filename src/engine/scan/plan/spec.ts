@@ -162,6 +162,8 @@ export interface RowSpec {
   readonly padsTimes: boolean;
   /** If set, records are also grouped by timestamp into intervals of this length. The interval comes first in a row. */
   readonly everyMs?: number | undefined;
+  /** With `everyMs`, for lines: the field that has their time. */
+  readonly timePath?: Path | undefined;
   /** More fields, each of which is counted by itself in the same pass. */
   readonly each?: readonly RowField[] | undefined;
 }
@@ -227,6 +229,8 @@ export interface SearchSpec {
   /** Records with a time outside this half-open range are rejected without evaluating the filter. */
   readonly sinceUs?: number | undefined;
   readonly untilUs?: number | undefined;
+  /** For lines: the field that has the time for that range and for the histogram. */
+  readonly timePath?: Path | undefined;
   /** True to reject all records without evaluating the filter, because only their timestamps are needed. */
   readonly readsOnlyTimes?: boolean;
   /** Like `readsOnlyTimes`, when only the keys are needed. */

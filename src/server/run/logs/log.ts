@@ -14,6 +14,7 @@
  * configuration.
  */
 import { Refusal } from '../../../core/error-codes.js';
+import type { Path } from '../../../core/record/path.js';
 import type { LogState, ReaderPosition } from '../../../core/same-log.js';
 import type { PlannedPartition } from '../../../engine/scan/plan/plan-segments.js';
 import type { PartitionLocation, TopicLocation } from '../../../engine/scan/plan/query.js';
@@ -45,6 +46,8 @@ export interface Log extends Pick<RemoteLog, 'byteRate' | 'hasLongRoundTrip'> {
   open(wanted: WantedPartition, call: LogCall): Promise<OpenPartition>;
   /** Returns the writer schemas that come with a topic's records, as in an Avro file. */
   schemasOf?(topic: TopicName): Promise<readonly SchemaInput[]>;
+  /** For a topic of JSON lines, which have no timestamps: returns the field from which a search reads their times. */
+  findTimePath?(topic: TopicName): Promise<Path | undefined>;
   /** Returns a function that finds the offset ranges of topics, for one topic list, metrics scrape or search. */
   measure?(call: LogCall): MeasureTopic;
   /** Resolves once a partition has a record at its offset in `ends`, or `signal` aborts. It may also resolve early. */
