@@ -20,7 +20,11 @@ test('a warning of the search makes the status a warning', async () => {
   );
   const reading = new SearchReader(winnow, question, { onChange: () => undefined });
   await reading.read();
-  expect(statusOfReading(reading)).toEqual({ text: expect.stringContaining(warnings[0]!.hint), tone: 'warn' });
+  expect(statusOfReading(reading)).toEqual({
+    text: expect.stringContaining(warnings[0]!.hint),
+    tone: 'warn',
+    nothing: 'no match',
+  });
 });
 
 test('a deleted key is sent as a key, and its topic is not called empty', async () => {
