@@ -59,8 +59,8 @@ export class CountRun {
     const times = (
       await Promise.all([this.#edgeTimesMs('oldest', signal), this.#edgeTimesMs('newest', signal)])
     ).flat();
-    const lastMs = Math.max(0, ...times);
-    const everyMs = intervalFor(Math.min(lastMs, ...times), lastMs, split !== undefined);
+    times.sort((a, b) => a - b);
+    const everyMs = intervalFor(times[0] ?? 0, times.at(-1) ?? 0, split !== undefined);
     const options = {
       ...this.#question,
       every_ms: everyMs,

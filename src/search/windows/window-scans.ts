@@ -24,7 +24,6 @@ import type { RequestContext, PreparedScan, UnadmittedRequest } from '../../serv
 import type { Runner } from '../../server/run/runner.js';
 import type { FilterProgress, PlainSink, ScanBegin } from '../../server/run/sink.js';
 import { nextChunk, type PlannedScan, widened } from '../../server/run/slice-driver.js';
-import { allFields } from '../../engine/scan/count/row.js';
 import type { PlainPage } from '../../engine/scan/pages/plain-page.js';
 import { withSchemas } from '../../engine/scan/plan/plan-schemas.js';
 import type { ScanQuery, TopicLocation } from '../../engine/scan/plan/query.js';
@@ -325,7 +324,8 @@ function budgetsOf({ findings, examined, bytes }: Window): NonNullable<ScanQuery
 /** Returns undefined if the matches must be delivered to be counted, since only that gives a line its `record.time`. */
 function withTimePath(rows: RowSpec, timePath: Path | undefined): RowSpec | undefined {
   if (timePath === undefined) return rows;
-  if (allFields(rows).some(({ root, path }) => root === 'record' && path[0] === 'time')) return undefined;
+  const fields = [...rows.fields, ...(rows.each ?? [])];
+  if (fields.some(({ root, path }) => root === 'record' && path[0] === 'time')) return undefined;
   return rows.everyMs === undefined ? rows : { ...rows, timePath };
 }
 
