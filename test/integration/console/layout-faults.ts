@@ -59,7 +59,8 @@ export function layoutFaults(): string[] {
   /** The text of a closed `<select>` has no boxes, so the select is compared with a copy that may take any width. */
   function checkSelect(select: HTMLSelectElement): void {
     const { text = '' } = select.selectedOptions[0] ?? {};
-    if (text === '' || getComputedStyle(select).whiteSpace === 'normal') return;
+    const { whiteSpace, textOverflow } = getComputedStyle(select);
+    if (text === '' || whiteSpace === 'normal' || textOverflow === 'ellipsis') return;
     const copy = document.createElement('select');
     copy.add(new Option(text));
     copy.style.cssText = 'position: fixed; max-width: none; min-width: 0; width: auto';

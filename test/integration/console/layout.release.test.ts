@@ -83,11 +83,13 @@ it('notices each kind of fault', async () => {
   await page.setContent(`
     <div style="height: 0">above</div><div>below</div>
     <div style="width: 10px; overflow: hidden">clipped</div>
+    <select style="width: 40px"><option>is at or before</option></select>
     <div style="width: 1px; overflow-wrap: anywhere">squeezed</div>
     <div style="margin-left: 400px">beyond</div>`);
   expect(await page.evaluate(layoutFaults)).toEqual([
     '<html class=""> scrolls sideways',
     '"clipped" is clipped',
+    '"is at or before" is clipped',
     '"squeezed" has a few letters on each line',
     '"beyond" is off the screen',
     '"above" overlaps "below"',
