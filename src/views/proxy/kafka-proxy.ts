@@ -152,24 +152,24 @@ export class KafkaProxy {
 
   /** Throws if a TLS file or a configured port can't be used. The brokers needn't be up. */
   static async open(options: ProxyOptions): Promise<KafkaProxy> {
-    const listener = new KafkaProxy(options);
+    const proxy = new KafkaProxy(options);
     try {
-      await listener.ports.open();
+      await proxy.ports.open();
     } catch (thrown) {
-      await listener.close(0);
+      await proxy.close(0);
       const why = portTrouble(thrown, 'kafka.listen (WINNOW_KAFKA_LISTEN)') ?? `${(thrown as Error).message}.`;
       const detail = `The Kafka listener can't start: ${why}`;
       throw new PortRefusal({ code: 'invalid_request', detail });
     }
     const periodMs = Math.min(options.settings.transfer_timeout, TRANSFER_STEP_MS_MAX) / CHECKS_PER_LIMIT;
-    listener.checks = setInterval(() => {
-      for (const relay of listener.relays.keys()) relay.checkProgress(options.clock.nowMs());
-      listener.context.load.advance();
+    proxy.checks = setInterval(() => {
+      for (const relay of proxy.relays.keys()) relay.checkProgress(options.clock.nowMs());
+      proxy.context.load.advance();
     }, periodMs);
-    void listener.discovery.run();
+    void proxy.discovery.run();
     // Load the views now: after our restart, running producers reconnect without asking for Metadata.
-    listener.context.views?.confirmed().catch(options.onFault);
-    return listener;
+    proxy.context.views?.confirmed().catch(options.onFault);
+    return proxy;
   }
 
   /** `HOST:PORT`, for `bootstrap.servers`. */

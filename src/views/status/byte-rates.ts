@@ -2,7 +2,7 @@
  * Counts what this replica has sent of each view that has a byte rate (docs/contract/kafka-progress.md "Byte rates").
  *
  * It is a token bucket that allows debt. A reply is sent first and paid off afterwards, at the view's rate, so a batch
- * of any size gets through. A connection's next *turn* to fetch comes once everything is paid that the view had sent up
+ * of any size gets through. A connection's next turn to fetch comes once everything is paid that the view had sent up
  * to that connection's last reply, or up to its first Fetch.
  *
  * Invariants:

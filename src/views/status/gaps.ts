@@ -1,7 +1,6 @@
 /**
- * Remembers *gaps*: offset ranges in which a filter delivers nothing, so that nobody has to read them again
- * (docs/contract/kafka-progress.md "Gaps"). For example, replies for 10 to 30 with a match at 14, and for 30 to 50
- * without one, leave the gap from 15 to 50.
+ * Remembers each filter's gaps, so that nobody has to read them again (docs/contract/kafka-progress.md "Gaps"). For
+ * example, replies for 10 to 30 with a match at 14, and for 30 to 50 without one, leave the gap from 15 to 50.
  *
  * Invariants:
  * - A gap never mixes records from before and after a log truncation. Two gaps merge at once only if their last batches

@@ -1,7 +1,7 @@
 /**
- * Applies a view's filter to a chunk of batches from its base (source topic), outside the Kafka proxy. It builds the
- * filtered chunk, finds the first match, or explains one record. It uses the same worker task as a consumer's Fetch.
- * `pending` is the part of the chunk that hasn't been evaluated yet.
+ * Applies a view's filter to a chunk of batches from its base, outside the Kafka proxy. It builds the filtered chunk,
+ * finds the first match, or explains one record. It uses the same worker task as a consumer's Fetch. `pending` is the
+ * part of the chunk that hasn't been evaluated yet.
  *
  * Invariant: of a record that the view doesn't deliver, the result has at most the offset and reason of a fault.
  */

@@ -1,7 +1,7 @@
 /**
  * Presents a view as a log of its own, for one request (docs/contract/search.md §5). It has the partitions and offsets
- * of its base (source topic), and the batches that its consumers get. So a search or a sample reads it like a compacted
- * topic, and none of their filters, counts or hints can depend on what the view hides.
+ * of its base, and the batches that its consumers get. So a search or a sample reads it like a compacted topic, and
+ * none of their filters, counts or hints can depend on what the view hides.
  *
  * Invariants:
  * - The base's stored bytes and its topic id never leave this class.

@@ -29,7 +29,7 @@ import type { Warnings } from './warnings.js';
 export interface Chunk extends PartitionToServe {
   readonly route: OpenRoute;
   readonly fetched: FetchedPartition;
-  /** Both are undefined unless the answer comes from a view log, the shared cache of a view's filtered batches. */
+  /** Both are undefined unless the answer comes from a view log. */
   readonly leaderEpoch: number | undefined;
   readonly ready: ReadyRecords | undefined;
 }

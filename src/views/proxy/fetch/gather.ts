@@ -1,6 +1,6 @@
 /**
- * Collects the partition data for one Fetch from two sources: view logs (shared caches of filtered batches), and for
- * all other partitions the client's own connection to the broker.
+ * Collects the partition data for one Fetch from two sources: view logs, and for all other partitions the client's own
+ * connection to the broker.
  *
  * Invariants:
  * - Nothing is returned before the broker has answered on the client's connection. That proves the client's login,

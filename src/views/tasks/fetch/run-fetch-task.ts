@@ -32,7 +32,7 @@ export function runFetchTask(runner: SliceRunner, task: FetchTask): FetchTaskRep
   return { passes, spentMs: context.spentMs };
 }
 
-/** Like `runFetchTask`, for the passes that fill view logs, the caches of views' filtered batches. */
+/** Like `runFetchTask`, for the passes that fill view logs. */
 export function runViewTask(runner: SliceRunner, task: ViewTask): ViewTaskReply {
   const context = new RunningTask(runner, task);
   const writer = new ViewReplyWriter();

@@ -1,4 +1,4 @@
-/** The fetch filter's replies at their edges, its turns, and what groups do and don't share. */
+/** The fetch filter's replies at their edges, its tasks, and what groups do and don't share. */
 import { gzipSync } from 'node:zlib';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { refuse } from '../../../../src/core/error-codes.js';
@@ -106,7 +106,7 @@ describe('a reply', () => {
   });
 });
 
-describe('turns', () => {
+describe('tasks', () => {
   const records = batch(0, '1'.repeat(10));
   const inPairs = () => new FilterStage({ bounds: { ...WIDE_BOUNDS, recordsMax: 2 } });
 
@@ -143,7 +143,7 @@ describe('turns', () => {
     expect(all).toMatchObject([{ lastOffset: 1 }, { lastOffset: 1 }]);
   });
 
-  test('a client that is gone gets no further turn', async () => {
+  test('a client that is gone gets no further task', async () => {
     const stage = inPairs();
     const disconnected = new AbortController();
     stage.onTask = () => disconnected.abort();
@@ -319,9 +319,9 @@ describe('sharing', () => {
     expect(passes()).toEqual([3, 3]);
   });
 
-  test('sharers that an overdue turn left in the middle of a record lose nothing', async () => {
+  test('sharers that an overdue task left in the middle of a record lose nothing', async () => {
     const { stage, read, passes } = await atTheEnd('n > 0', 'n > 1', 'n > 2');
-    // Both workers link the program first, or the overdue turn would end before its pass.
+    // Both workers link the program first, or the overdue task would end before its pass.
     for (const from of [1, 2]) await Promise.all([0, 1, 2].map((group) => read(group, from, [batch(from, '0')])));
     stage.tasks.length = 0;
     const log = [kafkaBatch({ baseOffset: 3, records: [{ value: `{"n":3${' '.repeat(300_000)}}` }] })];

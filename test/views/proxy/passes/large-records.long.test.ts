@@ -66,7 +66,7 @@ test.each(['n == N', 'n + 1 == N + 1'])('500 filters like %s share one pass over
   const stage = new FilterStage({ bounds: { ...WIDE_BOUNDS, timeMaxMs: 10 } });
   const entries = Array.from({ length: 500 }, (_, n) => stage.group(text.replace('N', `${n}`)));
   for (const entry of entries) await stage.filter({ entry, records: batchOf(0, ONE) });
-  // The record takes the time of ten turns.
+  // The record takes the time of ten tasks.
   onRecord(() => (stage.clock.ms += 100));
   const [records, tasksBefore] = [batchOf(1, json(LIMIT / 4)), stage.tasks.length];
   for (const [n, entry] of entries.entries()) {

@@ -1,6 +1,6 @@
 /**
- * Groups read whole logs through the fetch filter, side by side, with random sizes of fetches, replies and turns. kafkajs
- * decodes the replies. What must arrive comes from the official consumer's recordings, or from the oracle.
+ * Groups read whole logs through the fetch filter, side by side, with random sizes of fetches, replies and tasks.
+ * kafkajs decodes the replies. What must arrive comes from the official consumer's recordings, or from the oracle.
  */
 import assert from 'node:assert/strict';
 import { gzipSync } from 'node:zlib';

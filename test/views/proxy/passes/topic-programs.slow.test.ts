@@ -123,7 +123,7 @@ it("a program that doesn't compile is split, and its parts stay apart for a minu
   expect(topic.round(filters)).toEqual([1000]);
 });
 
-it('a slow filter leaves a trial of many, and the others pass it', () => {
+it('a slow filter leaves a quarantine of many, and the others pass it', () => {
   const [topic, filters] = [proved(tenants(QUARANTINES_MAX)), tenants(100)];
   topic.programs.notePass(topic.passesOf(filters)[0], [{ index: 0, tookMs: VERY_SLOW_PASS_MS }], 0);
   expect([topic.round(filters), topic.round(filters)]).toEqual([

@@ -1,4 +1,6 @@
-/** Where a worker ends a turn that fills view logs. Readers can share the next pass only if that is between two batches. */
+/**
+ * Where a worker ends a task that fills view logs. Readers can share the next pass only if that is between two batches.
+ */
 import { expect, test } from 'vitest';
 import { CHECKPOINT_CELLS, CHECKPOINT_LAST_OFFSET } from '../../../../src/views/tasks/fetch/fetch-task.js';
 import { runViewTask } from '../../../../src/views/tasks/fetch/run-fetch-task.js';

@@ -60,7 +60,7 @@ describe("a view's backlog in two partitions", () => {
     for (const partition of [0, 1]) fill(base, 300, partition);
     const live = await stage.open({ [`${ofLive}/1`]: 300 });
     const replay = await stage.open({ [`${view}/0`]: 0, [`${view}/1`]: 0 });
-    // Each fetch of the backlog is throttled once, and a round brings a record meanwhile.
+    // Each fetch of the backlog is throttled once, and a tail fetch brings a record meanwhile.
     let fetches = 0;
     stage.broker.beforeFetch = ({ partitions }) => {
       if (partitions.every(({ offset }) => offset >= 300n) || fetches++ % 2 === 1) return undefined;

@@ -10,7 +10,7 @@ import { type Base, recordOf, SLEEPING, Stage } from './stage.js';
 
 type Pass = ViewJob & ViewJob['parts'][number];
 
-/** A busy machine must not end a turn early, because the filters that it leaves behind go on in passes of their own. */
+/** A busy machine must not end a task early, because the filters that it leaves behind go on in passes of their own. */
 const ENV = { WINNOW_POOL_WORKERS: '2', WINNOW_SLICE_TIME_MAX: '1s' };
 
 export class FillingStage extends Stage {
@@ -48,8 +48,8 @@ export class FillingStage extends Stage {
   }
 
   /**
-   * Opens a reader for each view, at that offset of partition 0. The broker sends no backlog until all of them are there,
-   * and their filters have run once in partition 1.
+   * Opens a reader for each view, at that offset of partition 0. The broker sends no backlog until all of them are
+   * there, and their filters have run once in partition 1.
    */
   async behind(base: Base, starts: Record<string, number>): Promise<Consumer[]> {
     const [{ opened, open }, readers] = [gate(), [] as Consumer[]];
@@ -88,7 +88,7 @@ export function everyFifth(first: number, end: number): number[] {
   return Array.from({ length: Math.ceil((end - first) / 5) }, (_, at) => first + 5 * at);
 }
 
-/** A round waits for new records, and the check of a position asks for one byte. */
+/** A tail fetch waits for new records, and the check of a position asks for one byte. */
 export function isForBacklog({ isOwn, bytesMin, bytesMax }: SeenFetch): boolean {
   return isOwn && bytesMin === 0 && bytesMax > 1;
 }

@@ -24,11 +24,11 @@ describe('a view log', () => {
     await base.costOf([first!], () => base.write('ab'), 3);
     expect(await second.read(4)).toEqual([0, 2, 4, 6]);
     const starts = stage.passesAt(base).map(({ from }) => from);
-    // A turn may end inside a batch.
+    // A task may end inside a batch.
     expect(starts.filter((from) => from % 2 === 0)).toEqual([0, 2, 4, 6]);
   });
 
-  it('is answered in one reply for a small log, also if each turn gets through one partition only', async () => {
+  it('is answered in one reply for a small log, also if each task gets through one partition only', async () => {
     const base = stage.base(3);
     for (const partition of [0, 1, 2]) base.write('aba', { partition });
     const view = await base.view('a');
@@ -113,7 +113,7 @@ describe('a reader at the end', () => {
     expect(await slow!.read(3)).toEqual([2, 4, 6]);
   });
 
-  it('shares one round with the readers of other bases, and goes on when one of those fails', async () => {
+  it('shares one tail fetch with the readers of other bases, and goes on when one of those fails', async () => {
     const bases = [stage.base(), stage.base(), stage.base()];
     const readers = (await Promise.all(bases.map((base) => base.follow('a')))).flat();
     const isForAll = ({ partitions }: SeenFetch): boolean =>
@@ -122,7 +122,8 @@ describe('a reader at the end', () => {
       for (const base of bases) base.write('a');
       await Promise.all(readers.map((reader) => reader.read(reader.got.length + 1)));
     };
-    // Partitions that join during a round are on a second connection, until both rounds get an answer together.
+    // Partitions that join during a tail fetch are on a second connection, until both tail fetches get an answer
+    // together.
     await until(async () => {
       await writeAndRead();
       expect(stage.broker.waitingFor(bases[0]!.name, 'own').filter(isForAll)).toHaveLength(1);
@@ -133,7 +134,7 @@ describe('a reader at the end', () => {
   });
 });
 
-it('a reader that gets no worker turn in time waits, says why, and loses nothing', async () => {
+it('a reader that gets no worker in time waits, says why, and loses nothing', async () => {
   const base = stage.base();
   const [reader] = await base.follow('a');
   await base.costOf([reader!], () => base.write('ab'), 1);

@@ -84,8 +84,8 @@ describe('beside a filter that goes wrong', () => {
     const quick = await base.follow('ab');
     const slowFilter = cel`items.all(x, items.all(y, x + y >= 0.0 && kind != "held")) == (kind == "a")`;
     const slow = await stage.open({ [await base.view('slow', slowFilter)]: 0 });
-    // One quick pass would end the filter's trial, and a pass may have only one record. So each record alone must take
-    // several times SLOW_PASS_MS.
+    // One quick pass would end the filter's quarantine, and a pass may have only one record. So each record alone must
+    // take several times SLOW_PASS_MS.
     const items = Array.from({ length: 400 }, (_, at) => at);
     const write = (text: string): void =>
       base.log().append('abcccccccc'.split('').map((kind) => JSON.stringify({ kind, items, text })));

@@ -23,7 +23,9 @@ async function offsetOf(reader: Consumer, timeMs: bigint): Promise<number> {
   return (await reader.ask(messages.LIST_OFFSETS, 7, { topics })).topics[0]!.partitions[0]!.offset;
 }
 
-/** Holds back the broker's answers to the login's requests of this kind. Returns their connections, and lets them go. */
+/**
+ * Holds back the broker's answers to the login's requests of this kind. Returns their connections, and lets them go.
+ */
 function hold(isHeld: (name: string) => boolean) {
   const held = { sessions: [] as object[], release(): void {} };
   const released = new Promise<void>((resolve) => (held.release = resolve));
@@ -71,7 +73,7 @@ describe('readers that start together', () => {
     expect(checks.map(({ partitions }) => partitions.length)).toEqual([1, 39]);
     expect(metadata).toBe(3);
     for (const reader of readers) expect(await reader.read(1)).toEqual([1]);
-    // One is for checks, one for the backlog, and two are for rounds.
+    // One is for checks, one for the backlog, and two are for tail fetches.
     const connections = new Set(stage.broker.fetches.flatMap(({ isOwn, session }) => (isOwn ? session : [])));
     expect(connections.size).toBeLessThanOrEqual(4);
     for (const reader of readers) await reader.disconnect();

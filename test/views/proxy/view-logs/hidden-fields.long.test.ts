@@ -101,7 +101,7 @@ describe.each(fuzzSample(['true', 'false']))('with kafka.fetch_once %s', (fetch_
       expect(got[6]).toMatchObject([faultOf(end + 1, UNHASHABLE, 'not_rewritable')]);
     });
 
-    it('take several turns for a small record with many hashes, so that no worker is killed', async () => {
+    it('take several tasks for a small record with many hashes, so that no worker is killed', async () => {
       const base = stage.base();
       const readers: Consumer[] = [];
       for (let at = 0; at < 8; at++) readers.push(await readerOf(base, `v${at}`, { hash: ['email', `f${at}`] }));

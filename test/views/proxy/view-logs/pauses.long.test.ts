@@ -62,7 +62,7 @@ it("a reader without markers doesn't sleep on a match of its new filter", async 
 });
 
 it('a Fetch that sleeps gets the next match, although its earlier results had to make room', async () => {
-  // Otherwise the rounds would ask after a second whether it still waits.
+  // Otherwise the tail fetches would ask after a second whether it still waits.
   stopClock();
   const base = stage.base();
   const [reader] = await base.follow('a');

@@ -5,7 +5,7 @@ import { QuotaBudget } from '../../../../src/views/proxy/view-logs/quota-budget.
 
 const [MB, STEP_MS] = [1e6, 25];
 
-/** In each step, each replica has a round and may fetch for an endless backlog. */
+/** In each step, each replica has a tail fetch and may fetch for an endless backlog. */
 class Model {
   quota: number;
   liveRate = 0.5 * MB;
@@ -35,7 +35,7 @@ class Model {
     for (const { budget } of this.#replicas) budget.noteReply(0, 50, false);
   }
 
-  /** Returns the longest time that a round was late, and the backlogs' MB a second. */
+  /** Returns the longest time that a tail fetch was late, and the backlogs' MB a second. */
   run(seconds: number, hasBacklog = true): { lateMs: number; backlog: number } {
     let [lateMs, bytes] = [0, 0];
     for (let step = 0; step < (1000 * seconds) / STEP_MS; step++) {
@@ -111,7 +111,7 @@ describe.each([10, 11])('at a broker that keeps %i whole samples', (samples) => 
     expect(model.run(20).backlog).toBeGreaterThan(100);
   });
 
-  it('the first replay delays no round if the quota is told', () => {
+  it('the first replay delays no tail fetch if the quota is told', () => {
     const model = new Model(10 * MB, samples);
     model.tell();
     const { lateMs, backlog } = model.run(30);
@@ -145,7 +145,7 @@ describe.each([10, 11])('at a broker that keeps %i whole samples', (samples) => 
     expect(model.run(5).backlog).toBeGreaterThan(200);
   });
 
-  it('rounds are on time again soon after the quota is lowered', () => {
+  it('tail fetches are on time again soon after the quota is lowered', () => {
     const model = new Model(10 * MB, samples);
     model.run(30);
     model.quota = 3 * MB;
@@ -153,7 +153,7 @@ describe.each([10, 11])('at a broker that keeps %i whole samples', (samples) => 
     expect(model.run(120).lateMs).toBeLessThan(150);
   });
 
-  it('a backlog moves although the rounds take the whole budget', () => {
+  it('a backlog moves although the tail fetches take the whole budget', () => {
     const model = new Model(10 * MB, samples);
     model.liveRate = 9.5 * MB;
     model.tell();

@@ -120,7 +120,7 @@ describe.each([
     const reader = await stage.open({ [view]: 0 }, { user: 'bob' });
     const right = `bob ${isPrivate ? view : base.name}`;
     const asked = () => stage.broker.rightsAsked.filter((one) => one === right).length;
-    /** The broker answers a round between two steps, or the log's end would be in doubt. */
+    /** The broker answers a tail fetch between two steps, or the log's end would be in doubt. */
     const wait = async (ms: number) => {
       for (let left = ms; left > 0; left -= 2 * RIGHTS_TRUSTED_MS) {
         const answers = await reader.poll();
