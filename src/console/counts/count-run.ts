@@ -1,13 +1,13 @@
 /** Has the service count all matches of a search, by field and by time, in one pass. It needs no DOM. */
 import type { Winnow } from '../../client/client.js';
-import { errorOf, listOf } from '../parts/use-load.js';
+import { errorOf } from '../parts/use-load.js';
 import type { SearchQuery } from '../search/question.js';
 import { SearchReader } from '../search/reading.js';
 import { intervalFor } from './chart.js';
 import { type CountPlan, countsOfProgress, type MatchCounts } from './match-counts.js';
 
 /** One record at each end of the range isn't enough: a log file may begin or end with lines that have no time. */
-const EDGE_RECORDS = 50;
+const EDGE_RECORDS = 100;
 
 export class CountRun {
   /** Both are undefined until the service has answered. */
@@ -56,11 +56,8 @@ export class CountRun {
 
   async #open(signal: AbortSignal): Promise<SearchReader> {
     const { paths, split } = this.#plan;
-    const times = (
-      await Promise.all([this.#edgeTimesMs('oldest', signal), this.#edgeTimesMs('newest', signal)])
-    ).flat();
-    times.sort((a, b) => a - b);
-    const everyMs = intervalFor(times[0] ?? 0, times.at(-1) ?? 0, split !== undefined);
+    const [firstMs, lastMs] = await Promise.all([this.#edgeMs('oldest', signal), this.#edgeMs('newest', signal)]);
+    const everyMs = intervalFor(firstMs, lastMs, split !== undefined);
     const options = {
       ...this.#question,
       every_ms: everyMs,
@@ -73,14 +70,13 @@ export class CountRun {
     });
   }
 
-  /** The times of the range's first or last records. The intervals must be chosen before the count starts. */
-  async #edgeTimesMs(order: 'oldest' | 'newest', signal: AbortSignal): Promise<number[]> {
+  /** The range's first or last time. The intervals must be chosen before the count starts. */
+  async #edgeMs(order: 'oldest' | 'newest', signal: AbortSignal): Promise<number> {
     const { latest: _, ...range } = this.#question;
     const filter = { dialect: 'cel', filter: 'true' } as const;
     const search = this.#winnow.search({ ...range, filter, order, limit: EDGE_RECORDS, max_value_bytes: 0, signal });
-    const times = (await listOf(search)).map(({ timestamp }) => Number(timestamp) / 1000).filter((ms) => ms > 0);
+    for await (const { timestamp } of search) if (Number(timestamp) > 0) return Number(timestamp) / 1000;
     // A time range includes every record without a time, so an end of the range may have only such records.
-    const bound = order === 'oldest' ? range.since : range.until;
-    return times.length === 0 && bound !== undefined ? [Number(bound)] : times;
+    return Number((order === 'oldest' ? range.since : range.until) ?? 0);
   }
 }
