@@ -87,29 +87,24 @@ function slicesOf(
       throw fault;
     },
   });
-  const { spec } = planScan({
-    partition: planSegments([{ format: 'iggy', bytes: new Uint8Array(0), ...segmentOptions }]),
-    query: {
+  const partition = planSegments([{ format: 'iggy', bytes: new Uint8Array(0), ...segmentOptions }]);
+  const spec = planScan(
+    {
       place: { source: { stream: 's', topic: 't' }, partition_id: 0 },
       filters: filters.map((filter, i) => ({
         id: `f${i}`,
         ...('filter_text' in filter ? filter : { filter_text: JSON.stringify(filter) }),
       })),
       reply: 'offsets',
-      budgets: {
-        count: CAPS.count,
-        pages: CAPS.pages,
-        max_examined: CAPS.max_examined,
-        max_examined_bytes: CAPS.max_examined_bytes,
-      },
+      count: CAPS.count,
+      pages: CAPS.pages,
+      max_examined: CAPS.max_examined,
+      max_examined_bytes: CAPS.max_examined_bytes,
+      encoding: 'msgpack',
+      wantsWholePages: true,
     },
-    requestId: name,
-    arrivedAtMs: 0,
-    caps: CAPS,
-    encoding: 'msgpack',
-    framed: true,
-    wantsWholePages: true,
-  });
+    { partition, requestId: name, caps: CAPS },
+  );
   const encoded = packedForThread({ ...spec, schemas: listedSchemas(filters, registry) });
   const specBytes = new SharedArrayBuffer(encoded.length);
   new Uint8Array(specBytes).set(encoded);

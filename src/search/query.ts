@@ -1,7 +1,7 @@
 /** What a search is asked, and the events that it answers with. Offset ranges are half-open. */
 import type { Problem } from '../core/error-codes.js';
 import type { TimeCounts } from '../core/histogram.js';
-import type { RunRequest } from '../server/run/run-request.js';
+import type { ScanCaller } from '../server/run/run-request.js';
 import type { CountedRun } from '../engine/scan/pages/plain-page.js';
 import type { QueryFilter, ScanQuery } from '../engine/scan/plan/query.js';
 import type { LineSpec, RowSpec, ScanSpec } from '../engine/scan/plan/spec.js';
@@ -15,8 +15,8 @@ import type { SearchedLog, TimeRange } from '../server/samples/ranges.js';
 type Optional<T> = { readonly [K in keyof T]?: T[K] | undefined };
 
 export type SearchQuery = TimeRange &
-  Pick<RunRequest, 'mayRead' | 'checkOwner' | 'wantsHints'> &
-  Pick<ScanQuery, 'schemas'> & {
+  Pick<ScanCaller, 'mayRead' | 'checkOwner'> &
+  Pick<ScanQuery, 'schemas' | 'wantsHints'> & {
     readonly log: SearchedLog;
     /** The fault policy `stop` acts as `pass`: the record becomes a `problem` event. */
     readonly filter: Omit<QueryFilter, 'id' | 'start'>;

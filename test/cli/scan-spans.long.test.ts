@@ -38,8 +38,9 @@ function queryOf(faultPolicy: string, segment: object = {}): ScanQuery {
     },
     filters: [{ id: 'filter', filter: linesFilter(faultPolicy) }],
     start: 'first',
-    budgets: { ...BUDGETS, max_reply_bytes: REPLY_BYTES },
-    largeRecords: true,
+    ...BUDGETS,
+    max_reply_bytes: REPLY_BYTES,
+    large_records: true,
   };
 }
 
@@ -71,8 +72,8 @@ describe('a scan in spans', FUZZ_SUITE, () => {
       const query = {
         ...queryOf(random.pick(['stop', 'pass', 'drop']), segment),
         ...(random.chance(0.3) ? { start: { offset: random.below(170) } } : {}),
-        budgets: { ...BUDGETS, max_reply_bytes: REPLY_BYTES, ...(random.chance(0.2) && { max_examined: 20 }) },
-        largeRecords: random.chance(0.5),
+        ...(random.chance(0.2) && { max_examined: 20 }),
+        large_records: random.chance(0.5),
       };
       const [limit, prints] = [random.chance(0.3) ? 1 + random.below(20) : EVERYTHING, random.chance(0.7)];
       const scan = {
@@ -81,7 +82,7 @@ describe('a scan in spans', FUZZ_SUITE, () => {
         threads: 1 + random.below(3),
         heldBytesMax: random.pick([1, Infinity, Infinity]),
       };
-      const wanted = await outcomeOf((sink) => readToTheEnd(engine, { query }, sink), limit, prints);
+      const wanted = await outcomeOf((sink) => readToTheEnd(engine, query, sink), limit, prints);
       expect(await outcomeOf((sink) => scanSpans(engine, scan, sink), limit, prints), `round ${round}`).toEqual(wanted);
       troubles.add(wanted.report.failureText?.split(' ')[1]);
     }

@@ -26,9 +26,9 @@ function grow(partition: ModelPartition, count: number, bytes = 0): ModelPartiti
 function scan({ source }: SearchQuery['log'], start: StartInput, count = 100) {
   const filters = [{ id: 'f', ...filter }];
   const place = { source, broker: 'main', partition_id: 0 };
-  const query = { place, filters, start, budgets: { count }, reply: 'offsets' } as const;
+  const query = { place, filters, start, count, reply: 'offsets' } as const;
   const asker = { shard: 'default', arrivedAtMs: PROCESS_CLOCK.nowMs(), requestId: 'test' };
-  return stage.runtime.runner.readPage({ query }, asker, new AbortController().signal);
+  return stage.runtime.runner.readPage(query, asker, new AbortController().signal);
 }
 
 describe('a scan', () => {

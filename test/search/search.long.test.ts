@@ -150,7 +150,7 @@ describe('a partition that cannot be read', () => {
     const original = runner.withPrepared.bind(runner);
     let left = times;
     const spy = vi.spyOn(runner, 'withPrepared').mockImplementation((request, asker, ...rest) => {
-      const stoppedMs = request.fetching !== undefined && left-- > 0 ? DEADLINE_MS_MAX : 0;
+      const stoppedMs = asker.fetching !== undefined && left-- > 0 ? DEADLINE_MS_MAX : 0;
       return original(request, { ...asker, arrivedAtMs: asker.arrivedAtMs - stoppedMs }, ...rest);
     });
     onTestFinished(() => spy.mockRestore());

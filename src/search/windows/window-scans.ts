@@ -20,13 +20,13 @@ import type { LogState } from '../../core/same-log.js';
 import { refuseClientGone } from '../../server/run/acquire.js';
 import type { WantedChunk } from '../../server/run/chunks-run.js';
 import type { Log } from '../../server/run/logs/log.js';
-import type { RequestContext, PreparedScan, UnadmittedRequest } from '../../server/run/run-request.js';
+import type { RequestContext, ScanCaller } from '../../server/run/run-request.js';
 import type { Runner } from '../../server/run/runner.js';
 import type { FilterProgress, PlainSink, ScanBegin } from '../../server/run/sink.js';
-import { nextChunk, type PlannedScan, widened } from '../../server/run/slice-driver.js';
+import { nextChunk, type PreparedScan, widened } from '../../server/run/slice-driver.js';
 import type { PlainPage } from '../../engine/scan/pages/plain-page.js';
 import { withSchemas } from '../../engine/scan/plan/plan-schemas.js';
-import type { ScanQuery, TopicLocation } from '../../engine/scan/plan/query.js';
+import type { ScanQuery, TopicLocation, WantedBudgets } from '../../engine/scan/plan/query.js';
 import type { RowSpec, ScanSpec, SearchSpec } from '../../engine/scan/plan/spec.js';
 import type { ExaminedTimes, FilterPolicy } from '../../engine/scan/task.js';
 import type { SchemaInput, StartInput } from '../../api/scan-request.js';
@@ -39,8 +39,6 @@ import { replyOf, type SearchBegin, type SearchQuery } from '../query.js';
 import type { SearchedTopic } from '../searched-topic.js';
 import type { Window } from './window.js';
 import { LateScan, type Scanned, windowReadOf } from './window-read.js';
-
-type Request = Pick<UnadmittedRequest, 'query' | 'fetching' | 'known' | 'wantsWarnings' | 'wantsHints' | 'isCounted'>;
 
 interface Frames {
   begin?: ScanBegin;
@@ -70,7 +68,7 @@ export class WindowScans {
   /** How to group the matches into rows, if the workers count them instead of returning them. */
   #countBy: RowSpec | undefined;
   /** The key and spec from the first `readTogether`. Later calls reuse them, so workers needn't compile again. */
-  #program: Pick<PlannedScan, 'scanKey' | 'spec'> | undefined;
+  #program: Pick<PreparedScan, 'scanKey' | 'spec'> | undefined;
 
   /** The hints about the filter from the first window that produced any. */
   #hints: ExaminedTimes['hints'];
@@ -153,14 +151,16 @@ export class WindowScans {
     if (wanted.length === 0) return reads;
 
     const fetching = { state: wanted[0]!.log, reading: { next: async () => wanted[0]!.chunk } };
-    const request = { query: this.#queryFor(ready[0]!), fetching, wantsHints: this.#query.wantsHints };
+    const query = this.#queryFor(ready[0]!);
     const scan = (prepared: PreparedScan) => {
-      const planned = this.#planFor(prepared.planned, ready);
+      const planned = this.#planFor(prepared, ready);
       if (this.#program?.spec.countBy !== planned.spec.countBy) this.#program = undefined;
       this.#program ??= { scanKey: planned.scanKey, spec: planned.spec };
-      return this.#runner.scanChunks({ ...prepared, planned: { ...planned, ...this.#program } }, wanted, signal);
+      return this.#runner.scanChunks({ ...planned, ...this.#program }, wanted, signal);
     };
-    const all = await whenFree(Infinity, signal, () => this.#withPrepared(request, signal, scan)).catch(asRefusal);
+    const all = await whenFree(Infinity, signal, () => this.#withPrepared(query, fetching, signal, scan)).catch(
+      asRefusal,
+    );
     for (const [at, scanned] of all instanceof Refusal ? [] : all.entries()) {
       try {
         if (scanned !== undefined) reads.set(ready[at]!, this.#readOf(ready[at]!, { chunks: NO_FAULTS, ...scanned }));
@@ -193,12 +193,17 @@ export class WindowScans {
     signal: AbortSignal,
   ): Promise<Checked> {
     const place = { source, partition_id: 0, segments: [] };
-    const query = withSchemas(this.#queryOf({ place, meantFor: this.#query.log, start, budgets: UNLIMITED }), schemas);
+    const query = withSchemas(this.#queryOf({ place, meantFor: this.#query.log, start, ...UNLIMITED }), schemas);
     let spec!: SearchBegin['spec'];
-    const frames = await this.#scan({ query, wantsWarnings: true, isCounted: false }, signal, (planned) => {
-      spec = { filters: planned.spec.filters, schemas: planned.spec.schemas, registry: planned.spec.registry };
-      return { ...planned, spec: { ...planned.spec, boundsOf: narrowedTo(this.#query, this.#log) } };
-    });
+    const frames = await this.#scan(
+      { ...query, wantsWarnings: true, isCounted: false },
+      undefined,
+      signal,
+      (planned) => {
+        spec = { filters: planned.spec.filters, schemas: planned.spec.schemas, registry: planned.spec.registry };
+        return { ...planned, spec: { ...planned.spec, boundsOf: narrowedTo(this.#query, this.#log) } };
+      },
+    );
     const { id: _id, bounds, ...policy } = frames.begin!.filters[0]!;
     const token = frames.last!.filters[0]!.continuation;
     return { begin: { ...policy, spec }, policy: JSON.stringify(policy.policy), token, bounds };
@@ -209,9 +214,9 @@ export class WindowScans {
     const stamp = stampOfIdentity(log_identity);
     const known = stamp && { offset: stamp.offset, log_identity };
     const fetching = await this.#chunks.logOf(window, signal);
-    const request = { query: this.#queryFor(window), fetching, known, wantsHints: this.#query.wantsHints };
+    const query = { ...this.#queryFor(window), known };
     const times: ExaminedTimes[] = [];
-    const { pages, last } = await this.#scan(request, signal, async (planned) => {
+    const { pages, last } = await this.#scan(query, fetching, signal, async (planned) => {
       const { spec, log, deadlineAtMs } = planned;
       const change = spec.log && changeAt(window, spec.log);
       if (change !== undefined) throw new Refusal(change);
@@ -228,10 +233,10 @@ export class WindowScans {
   }
 
   /**
-   * Adapts a planned scan to a search: the scan gets the first window's spec and larger slices (the units of work that
-   * a worker runs), and checks that the caller may still read every window's topic.
+   * Adapts a scan to a search: it gets the first window's spec and larger slices, and checks that the caller may still
+   * read every window's topic.
    */
-  #planFor(planned: PlannedScan, windows: readonly Window[]): PlannedScan {
+  #planFor(planned: PreparedScan, windows: readonly Window[]): PreparedScan {
     return {
       ...planned,
       spec: { ...planned.spec, search: searchSpecOf(this.#query, windows[0]!) },
@@ -251,17 +256,19 @@ export class WindowScans {
   #queryFor(window: Window): ScanQuery {
     const { cursor, start, to, isOpenEnded, seeksCut } = window;
     const { place, log, timePath } = cursor.topic;
+    const { untilUs, wantsHints } = this.#query;
     return this.#queryOf({
       place: { ...place, partition_id: cursor.partition },
       start,
-      untilUs: seeksCut ? this.#query.untilUs : undefined,
+      until: seeksCut && untilUs !== undefined ? { timestamp: untilUs } : undefined,
       // A remote log needs no `end`: its chunk reader already stops at the end of the window.
       end: isOpenEnded || log.openChunks !== undefined ? undefined : to,
       reply: replyOf(this.#query),
       countBy: place.view === undefined && this.#countBy ? withTimePath(this.#countBy, timePath) : undefined,
       lines:
         (place.view ?? timePath) === undefined && replyOf(this.#query) === 'records' ? this.#query.lines : undefined,
-      budgets: budgetsOf(window),
+      wantsHints,
+      ...budgetsOf(window),
     });
   }
 
@@ -270,13 +277,14 @@ export class WindowScans {
     const { filter, schemas, isInverted } = this.#query;
     // An inverted search delivers what the filter rejects. Validate fully, so a broken record isn't taken for that.
     const filters = [{ ...filter, ...(isInverted === true && { validate: 'all' as const }), id: 'search' }];
-    return { ...own, filters, schemas, largeRecords: true };
+    return { ...own, filters, schemas, large_records: true, wantsWholePages: true };
   }
 
   async #scan(
-    request: Request,
+    query: ScanQuery,
+    fetching: ScanCaller['fetching'],
     signal: AbortSignal,
-    adapt: (planned: PlannedScan) => PlannedScan | Promise<PlannedScan>,
+    adapt: (planned: PreparedScan) => PreparedScan | Promise<PreparedScan>,
   ): Promise<Frames> {
     const frames: Frames = { pages: [] };
     const sink: PlainSink = {
@@ -285,17 +293,23 @@ export class WindowScans {
       end: (end) => void (frames.last = end),
       error: (failure) => void (frames.last = failure),
     };
-    await this.#withPrepared(request, signal, async (prepared) =>
-      this.#runner.scan({ ...prepared, planned: await adapt(prepared.planned) }, sink, signal),
+    await this.#withPrepared(query, fetching, signal, async (prepared) =>
+      this.#runner.scan(await adapt(prepared), sink, signal),
     );
     return frames.last === undefined ? refuseClientGone() : frames;
   }
 
-  #withPrepared<T>(wanted: Request, signal: AbortSignal, use: (prepared: PreparedScan) => Promise<T>): Promise<T> {
+  #withPrepared<T>(
+    query: ScanQuery,
+    fetching: ScanCaller['fetching'],
+    signal: AbortSignal,
+    use: (prepared: PreparedScan) => Promise<T>,
+  ): Promise<T> {
     const { mayRead, checkOwner } = this.#query;
-    const form = { encoding: 'plain', framed: true, wantsWholePages: true } as const;
-    const request = { ...wanted, ...form, ...(mayRead && { mayRead }), ...(checkOwner && { checkOwner }) };
-    return this.#runner.withPrepared(request, { ...this.#asker, arrivedAtMs: PROCESS_CLOCK.nowMs() }, signal, use);
+    const { shard, callerId, requestId, rights, baseOfView } = this.#asker;
+    const arrivedAtMs = PROCESS_CLOCK.nowMs();
+    const caller = { shard, callerId, arrivedAtMs, requestId, rights, baseOfView, mayRead, checkOwner, fetching };
+    return this.#runner.withPrepared(query, caller, signal, use);
   }
 }
 
@@ -315,7 +329,7 @@ function narrowedTo({ filter, latest, takeKeys, isInverted }: SearchQuery, log: 
   return isInverted === true ? 'rejected' : 'selected';
 }
 
-function budgetsOf({ findings, examined, bytes }: Window): NonNullable<ScanQuery['budgets']> {
+function budgetsOf({ findings, examined, bytes }: Window): WantedBudgets {
   const count = Math.min(findings ?? COUNT_MAX, COUNT_MAX);
   const pages = findings === undefined ? 0 : Math.floor(findings / count);
   return { count, pages, max_examined: examined, max_examined_bytes: bytes, ...UNLIMITED };

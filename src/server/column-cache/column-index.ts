@@ -5,8 +5,7 @@
 import type { ColumnReport } from '../../engine/scan/columns/exchange.js';
 import { Refusal, refuse } from '../../core/error-codes.js';
 import { refusePermit, refuseClientGone } from '../run/acquire.js';
-import type { PreparedScan } from '../run/run-request.js';
-import { driveSlices, type PlannedScan, type SliceDriver } from '../run/slice-driver.js';
+import { driveSlices, type PreparedScan, type SliceDriver } from '../run/slice-driver.js';
 import type { BlockReply, BlockTask, SliceTask, WorkerReply } from '../../engine/scan/task.js';
 import type { TopicName } from '../../engine/source/files/listed-partition.js';
 import type { IndexBuilt, IndexSize, IndexStatus } from '../../api/column-index.js';
@@ -25,7 +24,7 @@ export class ColumnIndex {
   }
 
   /** The service's own scans, such as those that measure lag, cause no builds. */
-  noteSlice({ spec, isCounted = true }: PlannedScan, task: SliceTask, report: ColumnReport | undefined): void {
+  noteSlice({ spec, isCounted = true }: PreparedScan, task: SliceTask, report: ColumnReport | undefined): void {
     this.background.noteSlice(spec, task, isCounted ? (report?.wanted ?? []) : []);
     if (report === undefined) return;
     this.deps.cache.note(spec, report);
@@ -45,12 +44,12 @@ export class ColumnIndex {
    * Builds the blocks that a scan would use, queuing for workers as the scan would. Begins at the segment `fromPath`.
    * If that segment is missing, retention has deleted it and all before it, so the build begins at the first segment.
    */
-  async build({ planned }: PreparedScan, fromPath: string | undefined, disconnected: AbortSignal): Promise<IndexBuilt> {
+  async build(prepared: PreparedScan, fromPath: string | undefined, disconnected: AbortSignal): Promise<IndexBuilt> {
     const { deps } = this;
     if (deps.cache.setup === undefined) refuse('unsupported', 'Columns are turned off. Set columns.enabled to true.');
-    const files = planned.spec.segments.map(
+    const files = prepared.spec.segments.map(
       (_, at) =>
-        namedFileOf(planned.spec, at) ??
+        namedFileOf(prepared.spec, at) ??
         refuse('invalid_request', 'Only files in a store can have columns. Give `store` and `path`.', {
           field: `/segments/${at}`,
         }),
@@ -59,7 +58,7 @@ export class ColumnIndex {
       0,
       files.findIndex(({ path }) => path === fromPath),
     );
-    return driveSlices(planned, deps, { disconnected, stop: disconnected }, (driver) =>
+    return driveSlices(prepared, deps, { disconnected, stop: disconnected }, (driver) =>
       this.buildFiles(driver, files, from),
     );
   }

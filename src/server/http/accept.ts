@@ -3,7 +3,7 @@
  * (docs/contract/scan-protocol.md §1 "Reply").
  */
 import { RECORD_FRAMES_TYPE, RECORDS_TYPE } from '../../api/record-types.js';
-import type { RunRequest } from '../run/run-request.js';
+import type { WireEncoding } from '../../engine/scan/plan/spec.js';
 
 /** Media types of replies. */
 export const JSON_TYPE = 'application/json';
@@ -90,7 +90,7 @@ function rangeOf(entry: string): MediaRange[] {
 export interface ScanReplyForm {
   readonly type: string;
   readonly framed: boolean;
-  readonly encoding: Exclude<RunRequest['encoding'], 'plain'>;
+  readonly encoding: WireEncoding;
 }
 
 /**

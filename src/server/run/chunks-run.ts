@@ -9,15 +9,15 @@ import { Refusal } from '../../core/error-codes.js';
 import { WINDOW_WORK_MAX } from '../../core/limits/expression-limits.js';
 import type { PlainPage } from '../../engine/scan/pages/plain-page.js';
 import { capBudgets } from '../../engine/scan/plan/plan.js';
-import type { ScanQuery } from '../../engine/scan/plan/query.js';
+import type { WantedBudgets } from '../../engine/scan/plan/query.js';
 import type { Budgets } from '../../engine/scan/plan/spec.js';
 import { ScanProgress } from '../../engine/scan/progress.js';
 import type { ChunkJob, ChunksReply, ExaminedTimes, FilterProgress, SliceReply } from '../../engine/scan/task.js';
 import { refuseClientGone, refusePermit } from './acquire.js';
-import { driveSlices, type PlannedScan, type ScanDeps, type ScanSignals } from './slice-driver.js';
+import { driveSlices, type PreparedScan, type ScanDeps, type ScanSignals } from './slice-driver.js';
 
 export interface WantedChunk extends Omit<ChunkJob, 'budgets' | 'state'> {
-  readonly budgets: NonNullable<ScanQuery['budgets']>;
+  readonly budgets: WantedBudgets;
 }
 
 export interface ScannedChunk {
@@ -32,7 +32,7 @@ export interface ScannedChunk {
  * Throws a `Refusal` if a whole task fails.
  */
 export function runChunks(
-  scan: PlannedScan,
+  scan: PreparedScan,
   wanted: readonly WantedChunk[],
   caps: Budgets,
   deps: ScanDeps,
@@ -64,7 +64,7 @@ export function runChunks(
   });
 }
 
-function scannedOf({ spec }: PlannedScan, slices: readonly SliceReply[], { metrics }: ScanDeps): ScannedChunk {
+function scannedOf({ spec }: PreparedScan, slices: readonly SliceReply[], { metrics }: ScanDeps): ScannedChunk {
   const { id, dialect } = spec.filters[0]!;
   const progress = new ScanProgress([id]);
   const pages: PlainPage[] = [];

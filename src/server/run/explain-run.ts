@@ -8,7 +8,7 @@
 import { Refusal } from '../../core/error-codes.js';
 import type { ExplainJob, ExplainReply, ExplainTask, ScanState, SliceCounters } from '../../engine/scan/task.js';
 import { refusePermit, refuseClientGone } from './acquire.js';
-import { driveSlices, type PlannedScan, type ScanDeps, type ScanSignals } from './slice-driver.js';
+import { driveSlices, type PreparedScan, type ScanDeps, type ScanSignals } from './slice-driver.js';
 
 /** The answer, and in `found` the accumulated state from which a run over further records can continue. */
 export interface Explained<Answer> {
@@ -20,7 +20,7 @@ export interface Explained<Answer> {
  * Throws a `Refusal` if the request is invalid, a worker is lost, or no worker, log chunk or schema can be obtained.
  */
 export function runExplain<Answer>(
-  scan: PlannedScan,
+  scan: PreparedScan,
   deps: ScanDeps,
   signals: ScanSignals,
   job: ExplainJob,

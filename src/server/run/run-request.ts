@@ -1,16 +1,14 @@
-/** The types that callers pass to the `Runner`, and hold between the three steps of a scan: admit, prepare, scan. */
+/** Says who asks the `Runner` for something, and with which permissions. A `ScanQuery` says what a scan is to do. */
 import type { GroupKey } from '../catalog/catalog.js';
 import type { RegistryUsers } from '../../core/access/registry-access.js';
-import type { ReaderPosition } from '../../core/same-log.js';
 import type { PartitionLocation, ScanQuery } from '../../engine/scan/plan/query.js';
-import type { HintReader, ReplyEncoding, ScanSpec, SegmentSpec } from '../../engine/scan/plan/spec.js';
+import type { HintReader } from '../../engine/scan/plan/spec.js';
 import type { StoreGrants } from '../../engine/source/files/links.js';
 import type { FetchedLog } from '../../connectors/remote/log-reading.js';
 import type { BodyMemory } from './body-memory.js';
 import type { OwnSchemas } from './fetched-schemas.js';
 import type { CheckOwner } from './groups/policies.js';
 import type { RegistryRights } from './registries.js';
-import type { PlannedScan } from './slice-driver.js';
 
 export type { ScanQuery };
 
@@ -39,55 +37,6 @@ export interface Rights extends RegistryRights {
   readonly ownSchemas: (registry: RegistryUsers) => Promise<OwnSchemas | undefined>;
 }
 
-export interface RunRequest extends Pick<RequestContext, 'baseOfView' | 'bodyBudget'> {
-  readonly slot: ScanSlot;
-  readonly rights: Rights | undefined;
-  readonly query: ScanQuery;
-  /** The memory that holds the query's inline segments. The caller releases it after the scan. */
-  readonly bodyMemory?: BodyMemory | undefined;
-  readonly requestId: string;
-  readonly encoding: ReplyEncoding;
-  /** True if the reply is a stream of frames, false if it is a single page. */
-  readonly framed: boolean;
-  /** If true, a stream never flushes a page before it is full. */
-  readonly wantsWholePages?: boolean;
-  /** If true, the reply has the warnings about the filters that the request sends. */
-  readonly wantsWarnings?: true;
-  /** If set, the reply has hints from the first records. Scans with the same `sampleId` may share these records. */
-  readonly wantsHints?: { readonly sampleId: string } | undefined;
-  /**
-   * Checked before every slice. Once it returns false, the scan ends with `forbidden`
-   * (docs/operating/access-control.md).
-   */
-  readonly mayRead?: () => boolean;
-  /** Called with the owner of each revision that the request names. Throws to refuse. */
-  readonly checkOwner?: CheckOwner;
-  /** The open connection to the broker's partition, if the caller already has one. */
-  readonly fetching?: FetchedLog | undefined;
-  /**
-   * A record of a store's log that the caller has read before. The scan's `spec.log` then has that record's current
-   * stamp, by which the caller can tell whether the log was replaced.
-   */
-  readonly known?: ReaderPosition | undefined;
-  /** If false, the scan's records and pages stay out of the metrics. */
-  readonly isCounted?: boolean;
-  /**
-   * The byte range to read of the request's only file. The record at `start` has the file's `base_offset`. The HTTP API
-   * has no such field, because the service couldn't trust byte positions from a client.
-   */
-  readonly span?:
-    | ({ readonly start: number; readonly end: number; readonly identity: string } & Pick<SegmentSpec, 'numbersLines'>)
-    | undefined;
-  /** Lets a command invert the filter, so that it selects the records that don't match. */
-  readonly search?: ScanSpec['search'];
-}
-
-/** A request for which the runner takes the slot. */
-export type UnadmittedRequest = Omit<RunRequest, 'slot' | 'requestId' | 'rights' | 'baseOfView'>;
-
-/** What a caller in this process asks for. Its pages are not encoded. */
-export type ReadRequest = Omit<UnadmittedRequest, 'encoding' | 'framed'>;
-
 /** The shard, arrival time and id of a request. */
 export interface RequestContext {
   readonly shard: string;
@@ -108,13 +57,24 @@ export interface RequestContext {
   readonly baseOfView?: ((topicId: string) => Promise<string | null | undefined>) | undefined;
 }
 
-/** A planned scan with its inline bytes in shared memory. */
-export interface PreparedScan {
-  readonly planned: PlannedScan;
+/** The caller of a scan. */
+export interface ScanCaller extends RequestContext {
+  /** The memory that holds the query's inline segments. The caller releases it after the scan. */
+  readonly bodyMemory?: BodyMemory | undefined;
+  /**
+   * Checked before every slice. Once it returns false, the scan ends with `forbidden`
+   * (docs/operating/access-control.md).
+   */
+  readonly mayRead?: (() => boolean) | undefined;
+  /** Called with the owner of each revision that the query names. Throws to refuse. */
+  readonly checkOwner?: CheckOwner | undefined;
+  /** The open connection to the broker's partition, if the caller already has one. */
+  readonly fetching?: FetchedLog | undefined;
 }
 
 /** Returns the key under which a scan shares sampled records, and the indexes of the groups it may give hints about. */
-export function hintReaderOf({ wantsHints, rights, query }: RunRequest): HintReader | undefined {
+export function hintReaderOf(query: ScanQuery, rights: Rights | undefined): HintReader | undefined {
+  const { wantsHints } = query;
   if (wantsHints === undefined) return undefined;
   const { stream, topic } = query.place.source;
   const readableGroups: number[] = [];

@@ -1,7 +1,7 @@
 /**
- * Runs the scans of HTTP and the command line on worker threads (docs/internals/architecture.md). A scan needs a slot
- * to be admitted, and a turn on a worker for each slice (a short piece of its work). Both are shared fairly between
- * shards, the names under which callers send requests. This class also cancels scans and drains them at shutdown.
+ * Runs the scans of HTTP and the command line on worker threads, in three steps: `admit`, `prepare` and `scan`
+ * (docs/internals/architecture.md). Scan slots and turns on a worker are shared fairly between shards. This class also
+ * cancels scans and drains them at shutdown.
  *
  * Invariants:
  * - The owner of a `ScanSlot` releases it exactly once, on every path.
@@ -24,10 +24,10 @@ import {
   planTest,
   planValidate,
 } from '../../engine/scan/plan/plan-filter.js';
-import type { ExplainPlan, RangeInput } from '../../engine/scan/plan/plan-preview.js';
+import type { ExplainPlan, RangeInput, RangePlan } from '../../engine/scan/plan/plan-preview.js';
 import { withSchemas } from '../../engine/scan/plan/plan-schemas.js';
 import { plannedStarts } from '../../engine/scan/plan/plan-entries.js';
-import { planScan, type ScanPlan } from '../../engine/scan/plan/plan.js';
+import { planScan } from '../../engine/scan/plan/plan.js';
 import type { FilterTextSpec } from '../../engine/scan/plan/spec.js';
 import type {
   DefinedFilter,
@@ -49,15 +49,7 @@ import { type FetchedSchemas, metSchemas } from './fetched-schemas.js';
 import type { LogCall } from './logs/log.js';
 import { Logs } from './logs/logs.js';
 import { type PermitRequest, acquire, acquireOrRefuse, refusePermit, refuseClientGone } from './acquire.js';
-import {
-  hintReaderOf,
-  type ScanSlot,
-  type RunRequest,
-  type RequestContext,
-  type PreparedScan,
-  type ReadRequest,
-  type UnadmittedRequest,
-} from './run-request.js';
+import { hintReaderOf, type RequestContext, type ScanCaller, type ScanQuery, type ScanSlot } from './run-request.js';
 import { resolveWithoutCatalog, listStoredOffsets } from './groups/policies.js';
 import { type RecordForm, RecordDescriber } from './record-describer.js';
 import type { Registries, Registry, RegistryChoice } from './registries.js';
@@ -67,7 +59,7 @@ import { runScan, type ScanOutcome } from './scan-run.js';
 import { ScanWaits } from './scan-waits.js';
 import { checkNamedSchemas } from './schema-rights.js';
 import type { PlainSink, ScanSink } from './sink.js';
-import { inSharedMemory, type ScanDeps, type ScanSignals } from './slice-driver.js';
+import { inSharedMemory, type PreparedScan, type ScanDeps, type ScanSignals } from './slice-driver.js';
 import { fetchSchemasByEntry, refuseOtherRegistries } from './sparse-schemas.js';
 import { type Explained, runExplain } from './explain-run.js';
 
@@ -109,7 +101,7 @@ export class Runner {
       waitEndsAtMs: (call) => this.waitEndsAtMs(call),
       askWorker: async <Answer>(task: ListTask | TopicTask, call: LogCall) =>
         (await this.onTurn<Answer>(task, call.shard, this.waitEndsAtMs(call), call.signal)).ok,
-      readPage: (query, asker, disconnected) => this.readPage({ query, isCounted: false }, asker, disconnected),
+      readPage: (query, asker, disconnected) => this.readPage({ ...query, isCounted: false }, asker, disconnected),
     });
     // Every request body that is still arriving adds a listener.
     setMaxListeners(0, this.stopping.signal);
@@ -129,32 +121,29 @@ export class Runner {
    * Runs a whole scan, and passes its counts and records to `sink` unencoded. Throws what `admit`, `prepare` and `scan`
    * throw. The HTTP route calls those three itself, because it admits a scan before it reads the body.
    */
-  read(request: ReadRequest, asker: RequestContext, sink: PlainSink, disconnected: AbortSignal): Promise<ScanOutcome> {
-    const plain = { ...request, encoding: 'plain', framed: true } as const;
-    return this.withPrepared(plain, asker, disconnected, (prepared) => this.scan(prepared, sink, disconnected));
+  read(query: ScanQuery, caller: ScanCaller, sink: PlainSink, disconnected: AbortSignal): Promise<ScanOutcome> {
+    return this.withPrepared(query, caller, disconnected, (prepared) => this.scan(prepared, sink, disconnected));
   }
 
   /** Like {@link read}, for one filter and one page. Corruption after the first record shows in the page's `stop`. */
-  async readPage(request: ReadRequest, asker: RequestContext, disconnected: AbortSignal): Promise<PlainPage> {
+  async readPage(query: ScanQuery, caller: ScanCaller, disconnected: AbortSignal): Promise<PlainPage> {
     const pages: PlainPage[] = [];
     const sink: PlainSink = { page: (page) => void pages.push(page) };
-    const plain = { ...request, encoding: 'plain', framed: false } as const;
-    const outcome = await this.withPrepared(plain, asker, disconnected, (prepared) =>
-      this.scan(prepared, sink, disconnected),
-    );
+    const outcome = await this.read({ ...query, framed: false }, caller, sink, disconnected);
     return outcome === 'client_gone' ? refuseClientGone() : pages[0]!;
   }
 
   /** Admits and prepares a scan, and keeps its slot until `use` is done. */
   async withPrepared<T>(
-    request: UnadmittedRequest,
-    { shard, callerId, arrivedAtMs, requestId, rights, baseOfView }: RequestContext,
+    query: ScanQuery,
+    caller: ScanCaller,
     disconnected: AbortSignal,
     use: (prepared: PreparedScan) => Promise<T>,
   ): Promise<T> {
+    const { shard, arrivedAtMs, callerId } = caller;
     const slot = (await this.admit(shard, arrivedAtMs, disconnected, callerId)) ?? refuseClientGone();
     try {
-      return await use(await this.prepare({ ...request, slot, requestId, rights, baseOfView }, disconnected));
+      return await use(await this.prepare(query, caller, disconnected));
     } finally {
       slot.release();
     }
@@ -254,68 +243,49 @@ export class Runner {
   }
 
   /**
-   * Resolves groups and revisions, opens the partition in its log, and plans the scan for {@link scan}.
+   * Resolves groups and revisions, opens the partition in its log, and plans the scan for {@link scan}. The caller
+   * holds a slot.
    *
    * Throws the request's refusal, or `too_large` if its inline segments exceed `admission.inline_bytes_max`.
    */
-  async prepare(run: RunRequest, disconnected: AbortSignal): Promise<PreparedScan> {
-    const { slot, query, span, search, mayRead, isCounted, rights, baseOfView, requestId } = run;
+  async prepare(query: ScanQuery, caller: ScanCaller, disconnected: AbortSignal): Promise<PreparedScan> {
+    const { shard, arrivedAtMs, requestId, rights, baseOfView } = caller;
     const { policies, caps } = this.options;
-    const { place } = query;
-    const refusals = query.isSparse ? new Map<number, Problem>() : undefined;
+    const { place, sparse } = query;
+    const refusals = sparse ? new Map<number, Problem>() : undefined;
     const resolved =
-      policies === undefined ? resolveWithoutCatalog(query) : await policies.resolve(query, run.checkOwner, refusals);
+      policies === undefined
+        ? resolveWithoutCatalog(query)
+        : await policies.resolve(query, caller.checkOwner, refusals);
+
     const log = this.logs.of(place);
-    const stored = listStoredOffsets(resolved).concat(run.known ?? []);
-    const call = {
-      shard: slot.shard,
-      arrivedAtMs: slot.arrivedAtMs,
-      requestId,
-      rights,
-      baseOfView,
-      signal: disconnected,
-    };
-    // `starts` is only for opening a whole partition. A sparse scan (see `ScanSpec.isSparse`) never reads one.
-    const starts = query.isSparse ? [] : plannedStarts(query, resolved);
+    const stored = listStoredOffsets(resolved).concat(query.known ?? []);
+    const call = { shard, arrivedAtMs, requestId, rights, baseOfView, signal: disconnected };
+    // `starts` is only for opening a whole partition, which a sparse scan never reads.
+    const starts = sparse ? [] : plannedStarts(query, resolved);
     const partition = await log.open({ place, starts, stored }, call);
-    const plan = planScan({
-      query: withSchemas(query, await log.schemasOf?.(place.source)),
+
+    let spec = planScan(withSchemas(query, await log.schemasOf?.(place.source)), {
       partition,
       requestId,
-      arrivedAtMs: slot.arrivedAtMs,
       caps,
-      encoding: run.encoding,
-      framed: run.framed,
-      wantsWholePages: run.wantsWholePages ?? false,
       resolved,
       ...(refusals && { refusals }),
       isRestricted: rights?.isRestricted(place),
     });
     const choice = { ...(query.meantFor ?? place), registry: query.registry };
-    const registry = this.registries.choose(choice, rights, query.isSparse ? [] : plan.spec.filters);
-    const ofRegistry = query.isSparse
-      ? refuseOtherRegistries(plan.spec, registry, (entry) => this.registries.choose(choice, rights, [entry]))
-      : plan.spec;
-    const fetching = await partition.connect?.(run.fetching);
-    const listed = span && { length: span.end, identity: span.identity };
-    const part = listed && { startsAt: span.start, listed, numbersLines: span.numbersLines };
-    const segments = plan.spec.segments.map((segment) => (part ? { ...segment, ...part } : segment));
-    const more = {
-      ...(fetching && { log: fetching.state }),
-      ...(search && { search }),
-      ...(run.wantsWarnings && { warns: true }),
-      ...(run.wantsHints && { hintsFor: hintReaderOf(run)! }),
-    };
-    const spec = { ...ofRegistry, segments, ...more };
+    const registry = this.registries.choose(choice, rights, sparse ? [] : spec.filters);
+    if (sparse)
+      spec = refuseOtherRegistries(spec, registry, (entry) => this.registries.choose(choice, rights, [entry]));
+
+    const fetching = await partition.connect?.(caller.fetching);
+    const hintsFor = hintReaderOf(query, rights);
+    spec = { ...spec, ...(fetching && { log: fetching.state }), ...(hintsFor && { hintsFor }) };
     if (spec.log !== undefined) await policies?.checkLog(query, resolved, spec.log, rights?.consumes);
-    const { planned } = await this.place(
-      { ...plan, spec },
-      registry,
-      { shard: slot.shard, rights, bodyMemory: run.bodyMemory, bodyBudget: run.bodyBudget },
-      disconnected,
-    );
+    const plan = { spec, inline: partition.inline ?? [], deadlineAtMs: arrivedAtMs + spec.budgets.deadline_ms };
+    const prepared = await this.loadInputs(plan, registry, caller, disconnected);
     const reading = fetching && readingUpTo(query.end, fetching.reading);
-    return { planned: { ...planned, mayRead, isCounted, log: reading } };
+    return { ...prepared, mayRead: caller.mayRead, isCounted: query.isCounted, log: reading };
   }
 
   /**
@@ -323,14 +293,14 @@ export class Runner {
    * frame and are returned as the outcome. `disconnected` aborts when the receiver disconnects. Doesn't release the slot.
    */
   async scan(
-    { planned }: PreparedScan,
+    prepared: PreparedScan,
     sink: ScanSink,
     disconnected: AbortSignal,
     observers: readonly ScanObserver[] = [],
   ): Promise<ScanOutcome> {
     try {
       return await this.cancellable(disconnected, (deps, signals) =>
-        runScan({ ...planned, observers }, deps, sink, signals),
+        runScan({ ...prepared, observers }, deps, sink, signals),
       );
     } catch (thrown) {
       if (thrown instanceof Refusal) for (const observer of observers) observer.onRefusal?.(thrown.problem);
@@ -345,7 +315,7 @@ export class Runner {
     disconnected: AbortSignal,
   ): Promise<(ScannedChunk | undefined)[]> {
     const { caps } = this.options;
-    return this.cancellable(disconnected, (...given) => runChunks(scan.planned, wanted, caps, ...given));
+    return this.cancellable(disconnected, (...given) => runChunks(scan, wanted, caps, ...given));
   }
 
   /**
@@ -415,17 +385,17 @@ export class Runner {
     const more = 'other' in job ? [job.other] : [];
     const registry = this.registries.choose(choice, asker.rights, [...scan.spec.filters, ...more]);
     // No `await` here: a suspended async function would keep the request's body in memory.
-    return this.place(scan, registry, asker, disconnected, ...more).then((prepared) => ({ prepared, job }));
+    return this.loadInputs(scan, registry, asker, disconnected, ...more).then((prepared) => ({ prepared, job }));
   }
 
   /** Runs a preview or diff (docs/contract/scan-protocol.md §2). Draining cancels it like a scan. */
-  explain<Answer>({ planned }: PreparedScan, job: ExplainJob, disconnected: AbortSignal): Promise<Explained<Answer>> {
+  explain<Answer>(prepared: PreparedScan, job: ExplainJob, disconnected: AbortSignal): Promise<Explained<Answer>> {
     const { admission, clock } = this.options;
-    const { shard, deadlineAtMs } = planned;
+    const { shard, deadlineAtMs } = prepared;
     return this.cancellable(disconnected, async (deps, signals) => {
       const permit = await this.takePermit(admission.tasks, { shard, units: 1, deadlineAtMs }, disconnected);
       try {
-        return await runExplain<Answer>(planned, deps, signals, job);
+        return await runExplain<Answer>(prepared, deps, signals, job);
       } finally {
         permit.release(clock.nowMs());
       }
@@ -449,15 +419,10 @@ export class Runner {
   }
 
   /** Fetches the schemas of a plan and of the filters in `more`, and puts the inline segments in shared memory. */
-  private async place(
-    plan: ScanPlan,
+  private async loadInputs(
+    plan: RangePlan,
     registry: Registry,
-    {
-      shard,
-      rights,
-      bodyMemory,
-      bodyBudget,
-    }: Pick<RequestContext, 'shard' | 'rights' | 'bodyBudget'> & Pick<RunRequest, 'bodyMemory'>,
+    { shard, rights, bodyMemory, bodyBudget }: ScanCaller,
     disconnected: AbortSignal,
     ...more: FilterTextSpec[]
   ): Promise<PreparedScan> {
@@ -476,7 +441,7 @@ export class Runner {
         : { ...spec, schemas: await fetched.completeScan(spec, more, patience) });
     checkInlineSize(plan.inline, this.options.inlineBytesMax);
     this.scans += 1;
-    const planned = {
+    return {
       spec: withFetched === undefined ? spec : { ...withFetched, ...(name !== undefined && { registry: name }) },
       scanKey: String(this.scans),
       inline: inSharedMemory(plan.inline),
@@ -486,7 +451,6 @@ export class Runner {
       shard,
       ownSchemas,
     };
-    return { planned };
   }
 
   /** Starts a run that draining or a disconnect can cancel. */

@@ -38,7 +38,7 @@ import type { FilterEnd, ScanSink } from './sink.js';
 import { SparseFrames } from './sparse-frames.js';
 import {
   driveSlices,
-  type PlannedScan,
+  type PreparedScan,
   type ScanDeps,
   type ScanSignals,
   type SliceDriver,
@@ -56,12 +56,17 @@ export type ScanOutcome = 'ok' | ErrorCode | 'client_gone';
 const CHUNK_SLICE_FACTOR = 4;
 
 /** Runs a scan. Throws a `Refusal` only if nothing has been sent yet. */
-export function runScan(scan: PlannedScan, deps: ScanDeps, sink: ScanSink, signals: ScanSignals): Promise<ScanOutcome> {
+export function runScan(
+  scan: PreparedScan,
+  deps: ScanDeps,
+  sink: ScanSink,
+  signals: ScanSignals,
+): Promise<ScanOutcome> {
   return driveSlices(scan, deps, signals, (driver) => new ScanRun(scan, deps, sink, signals, driver).runToEnd());
 }
 
 class ScanRun {
-  private readonly scan: PlannedScan;
+  private readonly scan: PreparedScan;
   private readonly deps: ScanDeps;
   private readonly sink: ScanSink;
   private readonly signals: ScanSignals;
@@ -84,7 +89,7 @@ class ScanRun {
   /** Set from the first frame of a stream to its last. */
   private progressTimer: NodeJS.Timeout | undefined;
 
-  constructor(scan: PlannedScan, deps: ScanDeps, sink: ScanSink, signals: ScanSignals, driver: SliceDriver) {
+  constructor(scan: PreparedScan, deps: ScanDeps, sink: ScanSink, signals: ScanSignals, driver: SliceDriver) {
     this.scan = scan;
     this.deps = deps;
     this.sink = sink;
@@ -323,7 +328,7 @@ class ScanRun {
 }
 
 function createPageBudget(
-  { shard, deadlineAtMs, spec }: PlannedScan,
+  { shard, deadlineAtMs, spec }: PreparedScan,
   { pageBytes, clock, metrics }: ScanDeps,
   sink: ScanSink,
   { stop }: ScanSignals,
@@ -336,7 +341,7 @@ function createPageBudget(
 }
 
 /** A group without a filter has no dialect, and neither has a refused entry. */
-function listDialects(filters: PlannedScan['spec']['filters']): string[] {
+function listDialects(filters: PreparedScan['spec']['filters']): string[] {
   const dialects: string[] = [];
   for (const { dialect } of filters) if (dialect !== '' && !dialects.includes(dialect)) dialects.push(dialect);
   return dialects;

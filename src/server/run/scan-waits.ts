@@ -14,8 +14,9 @@ import { abortedBy } from './abort.js';
 import { refuseClientGone } from './acquire.js';
 import type { CallerLimits } from './caller-limits.js';
 import type { Logs } from './logs/logs.js';
-import type { PreparedScan, RunRequest, ScanSlot } from './run-request.js';
+import type { ScanCaller, ScanQuery, ScanSlot } from './run-request.js';
 import type { FilterEnd, ScanEnd, ScanSink } from './sink.js';
+import type { PreparedScan } from './slice-driver.js';
 
 /** The part of the `Runner` class that this file uses. */
 interface Runner {
@@ -23,7 +24,7 @@ interface Runner {
   readonly callers: Pick<CallerLimits, 'mayWait'>;
   readonly stopped: AbortSignal;
   admit(shard: string, arrivedAtMs: number, signal: AbortSignal, callerId?: string): Promise<ScanSlot | null>;
-  prepare(run: RunRequest, disconnected: AbortSignal): Promise<PreparedScan>;
+  prepare(query: ScanQuery, caller: ScanCaller, disconnected: AbortSignal): Promise<PreparedScan>;
   scan(prepared: PreparedScan, sink: ScanSink, disconnected: AbortSignal): Promise<unknown>;
 }
 
@@ -55,11 +56,16 @@ export class ScanWaits {
     this.#waitingBytes = waitingBytes;
   }
 
-  /** Waits, and returns the slot for the real scan. Throws the same errors as a scan, after releasing `run.slot`. */
-  async wait(run: RunRequest, { waitMs, others, heldBytes }: Wait, disconnected: AbortSignal): Promise<ScanSlot> {
+  /** Waits, and returns the slot for the real scan. Throws the same errors as a scan, after releasing `slot`. */
+  async wait(
+    query: ScanQuery,
+    caller: ScanCaller,
+    slot: ScanSlot,
+    { waitMs, others, heldBytes }: Wait,
+    disconnected: AbortSignal,
+  ): Promise<ScanSlot> {
     const [runner, clock] = [this.#runner, this.#clock];
-    const { place } = run.query;
-    let { slot } = run;
+    const { place } = query;
     if (waitMs === 0) return slot;
     const [units, nowMs] = [Math.max(heldBytes, WAITING_BYTES_MIN), clock.nowMs()];
     const room = this.#waitingBytes.take({ shard: slot.shard, units, nowMs, deadlineAtMs: nowMs }, () => undefined);
@@ -69,7 +75,7 @@ export class ScanWaits {
       const ending = over.signal;
       try {
         while (!ending.aborted && runner.callers.mayWait(slot.callerId)) {
-          const end = await idleEnd(runner, { ...run, slot }, disconnected);
+          const end = await idleEnd(runner, query, { ...caller, arrivedAtMs: slot.arrivedAtMs }, disconnected);
           if (end === undefined) break;
           slot.release();
           const log = runner.logs.of(place);
@@ -94,12 +100,21 @@ export class ScanWaits {
 }
 
 /** Runs the probe scan. Returns the end offset if no filter has anything to examine or report, else undefined. */
-async function idleEnd(runner: Runner, run: RunRequest, disconnected: AbortSignal): Promise<number | undefined> {
-  const query = { ...run.query, reply: 'count', budgets: { ...run.query.budgets, max_examined: 1, pages: 1 } } as const;
-  const prepared = await runner.prepare(
-    { ...run, query, encoding: 'plain', framed: true, isCounted: false },
-    disconnected,
-  );
+async function idleEnd(
+  runner: Runner,
+  query: ScanQuery,
+  caller: ScanCaller,
+  disconnected: AbortSignal,
+): Promise<number | undefined> {
+  const probe = {
+    reply: 'count',
+    max_examined: 1,
+    pages: 1,
+    encoding: 'plain',
+    framed: true,
+    isCounted: false,
+  } as const;
+  const prepared = await runner.prepare({ ...query, ...probe }, caller, disconnected);
   let ends: readonly FilterEnd[] = [];
   const end = ({ filters }: ScanEnd): void => void (ends = filters);
   await runner.scan(prepared, { page: () => undefined, end }, disconnected);

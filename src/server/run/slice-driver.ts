@@ -47,8 +47,8 @@ import type { Registries } from './registries.js';
 import type { RunMetrics } from './run-metrics.js';
 import type { ScanObserver } from './scan-observer.js';
 
-/** A scan that is ready for its first slice. */
-export interface PlannedScan {
+/** A scan's spec, with what the main thread holds for it: its inline bytes, its connection and its caller's checks. */
+export interface PreparedScan {
   readonly spec: ScanSpec;
   /** Unique in the process. Workers cache the compiled scan under this key. */
   readonly scanKey: string;
@@ -84,7 +84,7 @@ export interface ScanDeps {
   readonly pageMemory?: PageMemory | undefined;
   readonly registries?: Registries;
   /** Called after each slice of a scan, with the worker's report on its use of columns. */
-  readonly onSlice?: ((scan: PlannedScan, task: SliceTask, report: SliceReply['columns']) => void) | undefined;
+  readonly onSlice?: ((scan: PreparedScan, task: SliceTask, report: SliceReply['columns']) => void) | undefined;
 }
 
 /** The two ways to stop a scan from outside. */
@@ -154,7 +154,7 @@ const FLOODED: Problem = {
 
 /** Calls `use` with a driver for the scan. Until `use` is done, `signals.stop` sets the workers' cancel flag. */
 export async function driveSlices<Result>(
-  scan: PlannedScan,
+  scan: PreparedScan,
   { pool, turns, clock, metrics, registries }: ScanDeps,
   signals: ScanSignals,
   use: (driver: SliceDriver) => Promise<Result>,
@@ -246,7 +246,7 @@ function withState(task: RunTask, state: ScanState | null): RunTask {
 
 /** Returns undefined if the time runs out or `stop` aborts first. Throws the broker's refusal. */
 export async function nextChunk(
-  log: NonNullable<PlannedScan['log']>,
+  log: NonNullable<PreparedScan['log']>,
   wanted: ChunkWanted,
   leftMs: number,
   stop: AbortSignal,
@@ -268,7 +268,13 @@ export function widened({ recordsMax, bytesMax, timeMaxMs }: SliceBounds, factor
 }
 
 /** Builds the task of a scan's first slice. The spec goes into shared memory, so it isn't copied for every slice. */
-export function firstSliceTask({ spec, scanKey, inline, bounds, deadlineAtMs }: Omit<PlannedScan, 'shard'>): SliceTask {
+export function firstSliceTask({
+  spec,
+  scanKey,
+  inline,
+  bounds,
+  deadlineAtMs,
+}: Omit<PreparedScan, 'shard'>): SliceTask {
   const isRemembered = spec.filtersKey !== undefined;
   if (!PACKED_SPECS.has(spec))
     PACKED_SPECS.set(spec, sharedCopyOf(packedForThread(isRemembered ? { ...spec, filters: [] } : spec)));

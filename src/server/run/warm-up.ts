@@ -17,11 +17,12 @@ const SEGMENT = '{"a":1}\n{"b":1}\n';
 
 /** Builds the scan's task. It succeeds only if the worker can produce a page. */
 export function warmUpTask(clock: Clock): SliceTask {
-  const { spec, inline, deadlineAtMs } = planScan({
-    query: { place: locateSegments([]), filters: [{ filter_text: FILTER }] },
-    partition: planSegments([{ format: 'ndjson', bytes: new TextEncoder().encode(SEGMENT) }]),
+  const partition = planSegments([{ format: 'ndjson', bytes: new TextEncoder().encode(SEGMENT) }]);
+  const filters = [{ filter_text: FILTER }];
+  const query = { place: locateSegments([]), filters, encoding: 'json', framed: false } as const;
+  const spec = planScan(query, {
+    partition,
     requestId: NAME,
-    arrivedAtMs: clock.nowMs(),
     caps: {
       count: 1,
       max_reply_bytes: 1024,
@@ -31,9 +32,8 @@ export function warmUpTask(clock: Clock): SliceTask {
       pages: 1,
       progress_ms: PROGRESS_MS_CAP,
     },
-    encoding: 'json',
-    framed: false,
   });
   const bounds = { recordsMax: 2, bytesMax: 1024, timeMaxMs: 1_000 };
-  return firstSliceTask({ spec, scanKey: NAME, inline: inline.map(sharedCopyOf), bounds, deadlineAtMs });
+  const deadlineAtMs = clock.nowMs() + spec.budgets.deadline_ms;
+  return firstSliceTask({ spec, scanKey: NAME, inline: partition.inline.map(sharedCopyOf), bounds, deadlineAtMs });
 }

@@ -13,10 +13,10 @@ import { asRefusal, type Problem, Refusal, refuse } from '../../core/error-codes
 import { abortedBy } from '../run/abort.js';
 import { refuseClientGone } from '../run/acquire.js';
 import type { Explained } from '../run/explain-run.js';
-import type { RequestContext, PreparedScan, RunRequest, ScanSlot } from '../run/run-request.js';
+import type { RequestContext, ScanCaller, ScanSlot } from '../run/run-request.js';
 import type { RegistryChoice } from '../run/registries.js';
 import type { Runner } from '../run/runner.js';
-import { nextChunk } from '../run/slice-driver.js';
+import { nextChunk, type PreparedScan } from '../run/slice-driver.js';
 import type { ExplainPlan, RangeInput } from '../../engine/scan/plan/plan-preview.js';
 import { EVERY_RECORD, type PartitionLocation, type ScanQuery } from '../../engine/scan/plan/query.js';
 import type { ScanSpec } from '../../engine/scan/plan/spec.js';
@@ -33,7 +33,7 @@ const PARTS_AHEAD = 16;
 const PARTITION_MS = 10;
 const DEADLINE_MS_MAX = 20_000;
 
-export interface SampleContext extends RequestContext, Pick<RunRequest, 'mayRead'> {
+export interface SampleContext extends RequestContext, Pick<ScanCaller, 'mayRead'> {
   /** Called with the answer of each part that is counted and has an `origin`. */
   readonly onPart?: ((origin: Origin, answer: RangeRead) => void) | undefined;
 }
@@ -98,7 +98,7 @@ export class Sample<Answer extends RangeRead> {
     };
     const { prepared, job } = await runner.prepareExplain(capped, choice, context, disconnected);
     const { answer, found } = await runner.explain<Answer>(prepared, job, disconnected);
-    sample.spec = prepared.planned.spec;
+    sample.spec = prepared.spec;
     sample.deadlineMsMax = Math.max(sample.deadlineMsMax, sample.spec.budgets.deadline_ms);
     sample.job = { ...job, found } as ExplainJob;
     // This run had no records, so a missed deadline, as on a busy machine, must not end the sample.
@@ -206,14 +206,16 @@ export class Sample<Answer extends RangeRead> {
     if (listsIds && this.runner.registries.choose(place).name !== this.spec.registry)
       refuse('invalid_request', 'The filter lists ids of another schema registry. Sample this input by itself.');
     const query: ScanQuery = { place, filters: [EVERY_RECORD], schemas, start: { offset }, end };
-    const { planned } = await this.runner.prepare(
-      { slot, rights, query, requestId, encoding: 'json', framed: false },
+    const caller = { shard: slot.shard, arrivedAtMs: slot.arrivedAtMs, requestId, rights };
+    const prepared = await this.runner.prepare(
+      { ...query, encoding: 'json', framed: false },
+      caller,
       this.disconnected,
     );
     const leftMs = deadlineAtMs - PROCESS_CLOCK.nowMs();
-    const log = planned.log && this.notingFaults(part, planned.log);
+    const log = prepared.log && this.notingFaults(part, prepared.log);
     const chunk = log && (await nextChunk(log, { offset, bytesMax: Infinity }, leftMs, stop));
-    return { planned: { ...planned, log, chunk, deadlineAtMs, mayRead } };
+    return { ...prepared, log, chunk, deadlineAtMs, mayRead };
   }
 
   private notingFaults(part: SamplePart, reading: FetchedLog['reading']): FetchedLog['reading'] {
@@ -235,11 +237,10 @@ export class Sample<Answer extends RangeRead> {
       max_examined: part.recordsMax,
       max_examined_bytes: Math.ceil((this.spec.budgets.max_examined_bytes - this.bytes) / partsLeft),
     };
-    const { spec: own } = opened.planned;
+    const { spec: own } = opened;
     const schemas = [...this.spec.schemas, ...own.schemas];
     const spec = { ...own, filters: [{ ...filters[0]!, start: own.filters[0]!.start }], schemas, reply, budgets };
-    const prepared = { ...opened, planned: { ...opened.planned, spec } };
-    return this.runner.explain(prepared, { ...this.job, origin: part.origin }, this.disconnected);
+    return this.runner.explain({ ...opened, spec }, { ...this.job, origin: part.origin }, this.disconnected);
   }
 
   private take(part: SamplePart, explained: Explained<Answer> | Refusal): PartRead {

@@ -200,7 +200,7 @@ export class LagMeasurement {
     let examined = 0;
     let matches = 0;
     for (let scans = 0; scans < SAMPLE_SCANS_MAX; scans++) {
-      const page = await this.#scan({ place, filters: [filter], start: { offset: next }, reply: 'count', budgets });
+      const page = await this.#scan({ place, filters: [filter], start: { offset: next }, reply: 'count', ...budgets });
       examined += page.examined;
       matches += page.examined - page.rejected - page.dropped;
       if (page.stop === 'end_of_visible') return { estimated_matches_left: Math.min(matches, lag) };
@@ -214,7 +214,7 @@ export class LagMeasurement {
 
   async #scan(query: ScanQuery): Promise<PlainPage> {
     const { runner, disconnected } = this.#options;
-    const page = await runner.readPage({ query, isCounted: false }, this.#requestContext(), disconnected);
+    const page = await runner.readPage({ ...query, isCounted: false }, this.#requestContext(), disconnected);
     return page.stop === 'deadline' || page.stop === 'cancelled' ? refuseLate() : page;
   }
 

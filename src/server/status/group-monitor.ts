@@ -122,8 +122,8 @@ export class GroupMonitor {
     rights: Rights | undefined,
     prepare: (query: ScanQuery) => Promise<void>,
   ): StoredOffsetCheck | undefined {
-    const { place, isDiagnostic } = query;
-    if (isDiagnostic === true || place.segments !== undefined) return undefined;
+    const { place, diagnostic } = query;
+    if (diagnostic === true || place.segments !== undefined) return undefined;
     const groups = [...new Set(consumedGroups(query, rights))].filter((group) => group !== undefined);
     if (groups.length === 0) return undefined;
     return async (thrown) => {

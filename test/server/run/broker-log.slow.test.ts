@@ -35,7 +35,7 @@ it('notices a purge after a scan that started at the end and read nothing', asyn
   const place = { ...log, partition_id: 0 };
   const filters = [{ id: 'f', dialect: 'cel', filter_text: 'true' }];
   const scan = (start: StartInput) =>
-    stage.runtime.runner.readPage({ query: { place, filters, start } }, createCliContext(PROCESS_CLOCK), signal);
+    stage.runtime.runner.readPage({ place, filters, start }, createCliContext(PROCESS_CLOCK), signal);
   const { continuation } = await scan({ offset: 2 });
   expect(await scan({ continue: continuation })).toMatchObject({ examined: 0 });
   purgeAndWrite(3);

@@ -5,7 +5,7 @@
 import { describe, expect, it } from 'vitest';
 import { createAdmission } from '../../../src/server/admission/admission.js';
 import { Metrics } from '../../../src/server/metrics/metrics.js';
-import type { PlannedScan } from '../../../src/server/run/slice-driver.js';
+import type { PreparedScan } from '../../../src/server/run/slice-driver.js';
 import { runExplain } from '../../../src/server/run/explain-run.js';
 import { noCounters } from '../../../src/engine/scan/counters.js';
 import {
@@ -52,7 +52,7 @@ function run(
     bounds: { recordsMax: 1, bytesMax: 1, timeMaxMs: 1 },
     deadlineAtMs: 60_000,
     shard: 'one',
-  } as unknown as PlannedScan;
+  } as unknown as PreparedScan;
   const deps = { pool: pool as never, turns: admission.turns, metrics, clock };
   const answer = runExplain<string>(
     planned,

@@ -33,7 +33,7 @@ const { signal } = new AbortController();
 
 it('is scanned without a filter, a group or a request', async () => {
   const query = { place: { ...log, partition_id: 0 }, filters: [EVERY_RECORD], end: 12, reply: 'offsets' } as const;
-  const page = await runner.readPage({ query }, createCliContext(PROCESS_CLOCK), signal);
+  const page = await runner.readPage(query, createCliContext(PROCESS_CLOCK), signal);
   expect([page.stop, ...page.offsets]).toEqual(['end_of_visible', 10, 11]);
 });
 

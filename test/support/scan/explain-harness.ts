@@ -5,7 +5,7 @@
 import type { Problem } from '../../../src/core/error-codes.js';
 import { diffSlice } from '../../../src/engine/scan/preview/diff.js';
 import { planDiff, planPreview } from '../../../src/engine/scan/plan/plan-preview.js';
-import type { ScanPlan } from '../../../src/engine/scan/plan/plan.js';
+import type { RangePlan } from '../../../src/engine/scan/plan/plan-preview.js';
 import { previewSlice } from '../../../src/engine/scan/preview/preview.js';
 import type { SliceRunner } from '../../../src/engine/scan/slice.js';
 import {
@@ -43,7 +43,7 @@ let keys = 0;
 
 /** Runs all slices as the service does, each on the next runner, with what was found cloned in between. */
 function watched<Found, Answer>(
-  plan: ScanPlan,
+  plan: RangePlan,
   { runners = [newRunner()], bounds = WIDE_BOUNDS, cancelBefore = () => false }: Runs,
   run: (runner: SliceRunner, slice: SliceTask, found: Found | null) => WorkerReply<ExplainReply<Found, Answer>>,
 ): { readonly answer: Answer; readonly slices: number } | { readonly problem: Problem } {

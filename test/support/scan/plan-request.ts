@@ -3,19 +3,23 @@ import { queryOf } from '../../../src/server/http/scan-query.js';
 import { checkLogName } from '../../../src/server/run/logs/logs.js';
 import { logStateOf, planPartition } from '../../../src/engine/scan/plan/plan-partition.js';
 import { type PlannedPartition, planSegments } from '../../../src/engine/scan/plan/plan-segments.js';
-import { type PlanInput, planScan, type ScanPlan } from '../../../src/engine/scan/plan/plan.js';
-import type { PartitionLocation } from '../../../src/engine/scan/plan/query.js';
+import { type PlanFacts, planScan } from '../../../src/engine/scan/plan/plan.js';
+import type { RangePlan } from '../../../src/engine/scan/plan/plan-preview.js';
+import type { PartitionLocation, ScanQuery } from '../../../src/engine/scan/plan/query.js';
 import type { ListedPartition } from '../../../src/engine/source/files/listed-partition.js';
 import type { ScanRequest } from '../../../src/api/scan-request.js';
 
 /** `listed` stands for what a store has. A broker is taken for Kafka. */
 export function planRequest(
   request: ScanRequest,
-  input: Omit<PlanInput, 'query' | 'partition'>,
+  input: Omit<PlanFacts, 'partition'> &
+    Pick<ScanQuery, 'encoding' | 'framed' | 'wantsWholePages'> & { arrivedAtMs: number },
   listed?: ListedPartition,
-): ScanPlan {
-  const query = queryOf(request);
-  return planScan({ ...input, query, partition: partitionOf(query.place, listed) });
+): RangePlan {
+  const query = queryOf(request, input);
+  const partition = partitionOf(query.place, listed);
+  const spec = planScan(query, { ...input, partition });
+  return { spec, inline: partition.inline ?? [], deadlineAtMs: input.arrivedAtMs + spec.budgets.deadline_ms };
 }
 
 function partitionOf(place: PartitionLocation, listed: ListedPartition | undefined): PlannedPartition {

@@ -7,7 +7,7 @@ import { taskBuffers } from '../../../src/server/pool/carried.js';
 import type { ResolvedEntries } from '../../../src/server/run/groups/policies.js';
 import type { Budgets } from '../../../src/engine/scan/plan/spec.js';
 import type { ListedPartition } from '../../../src/engine/source/files/listed-partition.js';
-import type { ScanPlan } from '../../../src/engine/scan/plan/plan.js';
+import type { RangePlan } from '../../../src/engine/scan/plan/plan-preview.js';
 import { ScanProgress } from '../../../src/engine/scan/progress.js';
 import { SliceRunner, type SliceDeps } from '../../../src/engine/scan/slice.js';
 import {
@@ -110,7 +110,7 @@ export interface ScanResult {
 let scans = 0;
 
 /** Plans a request as the service does. */
-export function planOf(request: object, options: ScanOptions = {}): ScanPlan {
+export function planOf(request: object, options: ScanOptions = {}): RangePlan {
   return planRequest(
     checked(ScanRequestSchema, request) as ScanRequest,
     {
@@ -129,7 +129,7 @@ export function planOf(request: object, options: ScanOptions = {}): ScanPlan {
 /** Runs a planned scan to its end over one or several runners; a problem is returned, never thrown. */
 export function runPlan(
   runners: readonly SliceRunner[],
-  plan: ScanPlan,
+  plan: RangePlan,
   options: ScanOptions = {},
 ): ScanResult | { readonly problem: Problem } {
   const slices = slicesOf(runners, plan, options);
@@ -142,7 +142,7 @@ export function runPlan(
 /** As {@link runPlan}, one slice at a step, so that other scans can run between two of them. */
 export function* slicesOf(
   runners: readonly SliceRunner[],
-  plan: ScanPlan,
+  plan: RangePlan,
   options: ScanOptions = {},
 ): Generator<void, ScanResult | { readonly problem: Problem }> {
   scans += 1;

@@ -4,7 +4,7 @@ import type { Permit } from '../../../src/server/admission/fair-semaphore.js';
 import { beginFrame, endFrame, errorFrame, ProgressReport } from '../../../src/server/http/scan-reply.js';
 import { Metrics } from '../../../src/server/metrics/metrics.js';
 import { runScan } from '../../../src/server/run/scan-run.js';
-import type { PlannedScan, ScanDeps } from '../../../src/server/run/slice-driver.js';
+import type { PreparedScan, ScanDeps } from '../../../src/server/run/slice-driver.js';
 import type { EncodedSink, ScanBegin, ScanEnd, ScanFailure, ScanStatus } from '../../../src/server/run/sink.js';
 import type { ScanSpec } from '../../../src/engine/scan/plan/spec.js';
 import type { SliceReply, SliceTask, WorkerReply } from '../../../src/engine/scan/task.js';
@@ -114,7 +114,7 @@ export function plannedScan(more: {
   deadlineAtMs: number;
   shard: string;
   mayRead?: () => boolean;
-}): PlannedScan {
+}): PreparedScan {
   return {
     spec: {
       requestId: 'r',

@@ -21,7 +21,7 @@ import { createCliContext, type LocalEngine } from '../../local-engine.js';
 import { type PrintedLines, splitPage } from './printed-lines.js';
 import { type GrepQuery, isRewritten } from './question.js';
 import { PRINT_BUDGETS, SPAN_BUDGETS } from '../reader/limits.js';
-import { BUDGETS, NORMAL_STOPS, queryOf, readAll } from '../reader/read.js';
+import { NORMAL_STOPS, queryOf, readAll } from '../reader/read.js';
 
 /**
  * A record to print or, if it has a `fault`, to report. If fields are hidden, the engine sends a stand-in for such a
@@ -88,18 +88,20 @@ export class GrepSearch {
     const { filter, isInverted } = question;
     const wantsRecords = isRewritten(question) || lines !== undefined;
     const pages: PlainPage[] = [];
+    const engineInverts = isInverted && (wantsRecords || countBy !== undefined);
     const query: ScanQuery = {
       ...queryOf(chunk, { id: 'asked', ...filter }),
       reply: wantsRecords ? 'records' : 'offsets',
       countBy,
       lines,
-      budgets: { ...BUDGETS, count: SPAN_BUDGETS.count, ...(lines && PRINT_BUDGETS), pages: 0 },
+      count: SPAN_BUDGETS.count,
+      ...(lines && PRINT_BUDGETS),
+      pages: 0,
+      ...(engineInverts && { search: { isInverted } }),
     };
-    const engineInverts = isInverted && (wantsRecords || countBy !== undefined);
-    const reading = { query, ...(engineInverts && { search: { isInverted } }) };
     let failure: Refusal | undefined;
     try {
-      const ending = await readAll(this.engine, reading, { page: (page) => void pages.push(page) });
+      const ending = await readAll(this.engine, query, { page: (page) => void pages.push(page) });
       if (ending.failure !== undefined) throw ending.failure;
       const stop = ending.end?.stop ?? 'cancelled';
       if (!NORMAL_STOPS.includes(stop)) refuseEarly(stop);

@@ -19,7 +19,7 @@ import type { GrepQuery } from './question.js';
 import type { GrepResult, GrepMatch, GrepSearch, LineWork } from './search.js';
 import type { GrepStatus } from './status.js';
 import { type LineSpan, textSpans } from '../reader/line-spans.js';
-import { BUDGETS, queryOf, type SourceRead } from '../reader/read.js';
+import { queryOf } from '../reader/read.js';
 import { holdPages, mayReadOffsets, readSpans } from '../reader/read-spans.js';
 import {
   CUT_STRIDE_BYTES,
@@ -115,18 +115,20 @@ function readingOf(
   { store, path }: PlainFile,
   span: LineSpan,
   onlyCounts: boolean,
-): SourceRead | undefined {
+): ScanQuery | undefined {
   if (span.lineBytesMax > engine.replyBytesMax) return undefined;
   const place = locateSegments([{ format: 'ndjson', store, path, base_offset: 1, sealed: false }]);
   const { countBy, lines } = work?.() ?? {};
-  const query: ScanQuery = {
+  return {
     ...queryOf({ place }, { id: 'asked', ...filter }),
     reply: onlyCounts ? 'count' : 'records',
     countBy,
     lines,
-    budgets: { ...BUDGETS, ...SPAN_BUDGETS, ...(lines && PRINT_BUDGETS) },
+    ...SPAN_BUDGETS,
+    ...(lines && PRINT_BUDGETS),
+    span: { ...span, numbersLines: true },
+    ...(isInverted && { search: { isInverted } }),
   };
-  return { query, span: { ...span, numbersLines: true }, ...(isInverted && { search: { isInverted } }) };
 }
 
 function findingsOf(page: PlainPage, linesBefore: number): GrepResult {

@@ -7,18 +7,18 @@
  */
 import { Refusal } from '../../../core/error-codes.js';
 import type { PlainPage } from '../../../engine/scan/pages/plain-page.js';
-import type { QueryFilter } from '../../../engine/scan/plan/query.js';
+import type { QueryFilter, ScanQuery } from '../../../engine/scan/plan/query.js';
 import { EXPRESSION_DIALECT } from '../../filter-options.js';
 import type { LocalEngine } from '../../local-engine.js';
 import type { LineSpan } from './line-spans.js';
-import { type SourceRead, readOnce } from './read.js';
+import { readOnce } from './read.js';
 
 export interface SpanPlan {
   readonly spans: Iterator<LineSpan, void>;
   /** How many spans to read ahead of the span that is yielded next. One per thread keeps all threads busy. */
   spansAhead(): number;
   /** Returns the scan request for a span, or undefined to leave it unread. `isDue` is true if it is yielded next. */
-  readingOf(span: LineSpan, isDue: boolean): SourceRead | undefined;
+  readingOf(span: LineSpan, isDue: boolean): ScanQuery | undefined;
   /** A span's scan stops once its buffered pages take this many bytes. By default only the query's budgets stop it. */
   readonly heldBytesMax?: number;
 }
@@ -60,7 +60,7 @@ export async function* readSpans(
 /** Runs one scan and buffers its pages. The scan ends early if `stop` aborts, or once the pages take `bytesMax`. */
 export async function holdPages(
   engine: LocalEngine,
-  reading: SourceRead | undefined,
+  reading: ScanQuery | undefined,
   stop = new AbortController(),
   bytesMax = Infinity,
 ): Promise<HeldPages> {

@@ -6,7 +6,6 @@
  */
 import { Refusal } from '../../../core/error-codes.js';
 import { OFFSET_MAX } from '../../../core/limits/limits.js';
-import type { RunRequest } from '../../../server/run/run-request.js';
 import type { FilterEnd, PlainSink } from '../../../server/run/sink.js';
 import type { QueryFilter, ScanQuery } from '../../../engine/scan/plan/query.js';
 import type { Records } from '../../input/list.js';
@@ -31,8 +30,6 @@ const GOES_ON: readonly string[] = ['filled', 'budget', 'deadline'];
 /** Stop reasons that aren't errors: one scan hit its limit, or the end of the data or `--until` was reached. */
 export const NORMAL_STOPS: readonly string[] = [...GOES_ON, 'end_of_visible', 'until'];
 
-export type SourceRead = Pick<RunRequest, 'query' | 'span' | 'search'>;
-
 export interface ReadSink extends Omit<PlainSink, 'end' | 'error'> {
   /** How many more records the sink accepts. No scan asks for more, so that `--limit` is met exactly. Default: all. */
   readonly left?: number;
@@ -50,17 +47,15 @@ export interface ReadEnding {
 
 /** Returns a query for all of the records. */
 export function queryOf({ place, schemas }: Records, filter: QueryFilter): ScanQuery {
-  return { place, schemas, filters: [filter], budgets: BUDGETS, largeRecords: true };
+  return { place, schemas, filters: [filter], ...BUDGETS, large_records: true };
 }
 
 /** Runs scans until one stops for a reason outside GOES_ON, or the sink has enough. Throws if a scan is rejected. */
-export async function readAll(engine: LocalEngine, reading: SourceRead, sink: ReadSink): Promise<ReadEnding> {
-  const { query } = reading;
+export async function readAll(engine: LocalEngine, query: ScanQuery, sink: ReadSink): Promise<ReadEnding> {
   let { filters } = query;
   let ending: ReadEnding = {};
   while (sink.left !== 0) {
-    const budgets = { ...query.budgets, ...(sink.left !== undefined && budgetsFor(sink.left)) };
-    const next = { ...reading, query: { ...query, filters, budgets } };
+    const next = { ...query, filters, ...(sink.left !== undefined && budgetsFor(sink.left)) };
     ending = await inTurn(() => readOnce(engine, next, sink));
     const { end } = ending;
     if (end === undefined || !GOES_ON.includes(end.stop)) break;
@@ -90,7 +85,7 @@ function inTurn<T>(send: () => Promise<T>): Promise<T> {
 /** Runs one scan, which `disconnected` can cancel. Throws if the scan is rejected. */
 export async function readOnce(
   { runner, clock }: LocalEngine,
-  reading: SourceRead,
+  query: ScanQuery,
   sink: ReadSink,
   disconnected: AbortSignal = new AbortController().signal,
 ): Promise<ReadEnding> {
@@ -107,7 +102,7 @@ export async function readOnce(
     drained: async () => sink.drained?.(),
   };
   await runner.read(
-    { ...reading, wantsWholePages: sink.wantsWholePages ?? true },
+    { ...query, wantsWholePages: sink.wantsWholePages ?? true },
     createCliContext(clock),
     events,
     disconnected,

@@ -41,7 +41,7 @@ export async function scanInputs(files: readonly string[], scan: InputsScan, out
     const names = inputs.map(brokerIn);
     // Scan an empty list of segments first, so that an invalid filter is rejected even if no input has a record.
     const nothing = scan.queryAt({ place: locateSegments([]) });
-    await readOnce(engine, { query: { ...nothing, registry: names[0] } }, { page: () => undefined });
+    await readOnce(engine, { ...nothing, registry: names[0] }, { page: () => undefined });
     await printFilterWarnings(engine, filter, topicOf(inputs), output, names);
     const payloads = await Payloads.of(engine, filter, deps.schemas, names);
     let left = limit;
@@ -89,7 +89,7 @@ async function scanInput(
       for await (const chunk of chunks) {
         isDocker ??= isDockerLog(chunk.bytes);
         if (isDocker && chunk.hasLineOver(PART_BYTES) && !hints.includes(DOCKER_PARTS)) hints.push(DOCKER_PARTS);
-        await readToTheEnd(engine, { query: queryAt(chunk) }, sink);
+        await readToTheEnd(engine, queryAt(chunk), sink);
         const offset = sink.last?.fault?.offset;
         if (offset !== undefined) {
           const line = chunk.lines[offset - chunk.firstOffset];
@@ -104,7 +104,7 @@ async function scanInput(
     },
     async log(place, { file }) {
       const query = queryAt({ place });
-      await readToTheEnd(engine, { query }, sink);
+      await readToTheEnd(engine, query, sink);
       if (file !== undefined) hints.push(...(await collectHints(file, options, query, sink.report)));
     },
   };

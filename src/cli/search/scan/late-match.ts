@@ -7,10 +7,10 @@ import { createCliContext, type LocalEngine } from '../../local-engine.js';
 /** Returns why the scan that stopped at the offset `next` may have missed a match, or undefined if it hasn't. */
 export async function findLateMatch(
   { runner, clock }: LocalEngine,
-  { place, filters, schemas, start, untilUs }: ScanQuery,
+  { place, filters, schemas, start, until }: ScanQuery,
   next = typeof start === 'object' && 'offset' in start ? Number(start.offset) : 0,
 ): Promise<string | undefined> {
-  const query = { log: logOf(place), filter: filters[0]!, schemas, untilUs: Number(untilUs), limit: 1 };
+  const query = { log: logOf(place), filter: filters[0]!, schemas, untilUs: Number(until?.timestamp), limit: 1 };
   const signal = new AbortController().signal;
   for await (const event of search(runner, { ...query, offsets: { start: next } }, createCliContext(clock), signal)) {
     if (event.kind === 'records')

@@ -9,6 +9,7 @@ import { brokenOf } from '../../../core/record/fault-advice.js';
 import type { FilterEnd, ScanStatus } from '../../../server/run/sink.js';
 import { splitDeliveredRecord } from '../../../engine/scan/describe/record-decoder.js';
 import { type PlainPage, recordsOf } from '../../../engine/scan/pages/plain-page.js';
+import type { ScanQuery } from '../../../engine/scan/plan/query.js';
 import { POLL_MS, TRANSACTION_WAIT_MS } from '../../../search/limits.js';
 import type { LeftOut } from '../../../api/page.js';
 import {
@@ -21,7 +22,7 @@ import {
   withAdvice,
 } from '../../faults.js';
 import type { LocalEngine } from '../../local-engine.js';
-import { EVERYTHING, NORMAL_STOPS, readAll, type SourceRead, type ReadSink } from '../reader/read.js';
+import { EVERYTHING, NORMAL_STOPS, readAll, type ReadSink } from '../reader/read.js';
 import type { Found, Payloads } from '../payloads.js';
 import type { Decodings, RecordPrinter } from './print.js';
 import type { ProgressLine } from '../progress-line.js';
@@ -79,14 +80,14 @@ export class ScanReport {
  * Reads until the records end, the scan fails or `--limit` is reached. A `Refusal` is thrown only if no record was
  * examined yet. A later one goes into the report.
  */
-export async function readToTheEnd(engine: LocalEngine, reading: SourceRead, sink: PageSink): Promise<void> {
+export async function readToTheEnd(engine: LocalEngine, query: ScanQuery, sink: PageSink): Promise<void> {
   try {
     if (sink.left === 0) return;
-    await readVisible(engine, reading, sink);
+    await readVisible(engine, query, sink);
     const { last, left } = sink;
     if (last?.stop !== 'until' || left === 0) return;
     const { findLateMatch } = await import('./late-match.js');
-    sink.report.failureText = await findLateMatch(engine, reading.query, last.next_scan_offset);
+    sink.report.failureText = await findLateMatch(engine, query, last.next_scan_offset);
   } catch (thrown) {
     // A scan takes several requests. Report an error the same way at the start of a later request as in its middle.
     if (!(thrown instanceof Refusal) || sink.report.examined === 0) throw thrown;
@@ -100,9 +101,9 @@ export async function readToTheEnd(engine: LocalEngine, reading: SourceRead, sin
 let transactionDeadlineAtMs: number | undefined;
 
 /** Reads on while an open transaction hides records, but waits only for those that it hid at first. */
-async function readVisible(engine: LocalEngine, reading: SourceRead, sink: PageSink): Promise<void> {
-  for (let { query } = reading, hiddenEnd: number | undefined; ; await pause(POLL_MS)) {
-    const { end, failure } = await readAll(engine, { ...reading, query }, sink);
+async function readVisible(engine: LocalEngine, query: ScanQuery, sink: PageSink): Promise<void> {
+  for (let hiddenEnd: number | undefined; ; await pause(POLL_MS)) {
+    const { end, failure } = await readAll(engine, query, sink);
     if (failure !== undefined) return sink.fail(failure.problem);
     sink.end(end!);
     const { stop, frontier = -1, held_back: heldBack = 0, continuation } = end!;

@@ -118,10 +118,11 @@ function fileLocation(file: string, options: ScanArguments): InputSource {
 
 function queryFor(records: Records, options: ScanArguments, filter: GivenFilter): ScanQuery {
   const offset = countOf(options.from ?? '0', '--from');
+  const timestamp = untilOf(options);
   return {
     ...queryOf(records, { id: 'filter', ...filter }),
     start: offset === 0 ? 'first' : { offset },
-    untilUs: untilOf(options),
+    until: timestamp === undefined ? undefined : { timestamp },
   };
 }
 
@@ -155,7 +156,7 @@ async function read(
       await fill(engine, sink);
       return sink;
     });
-  const readWhole = (): Promise<PageSink> => readOn(1, (engine, sink) => readToTheEnd(engine, { query }, sink));
+  const readWhole = (): Promise<PageSink> => readOn(1, (engine, sink) => readToTheEnd(engine, query, sink));
   const [segment] = query.place.segments ?? [];
   if (segment?.format !== 'ndjson') return readWhole();
   const source = openFile(file);

@@ -13,7 +13,6 @@ import type { LocalEngine } from '../../local-engine.js';
 import { HELD_PAGES_BYTES_MAX } from '../reader/limits.js';
 import type { LineSpan } from '../reader/line-spans.js';
 import { mayReadOffsets, readSpans } from '../reader/read-spans.js';
-import type { SourceRead } from '../reader/read.js';
 import { type PageSink, readToTheEnd } from './pages.js';
 
 export interface SpanScan {
@@ -29,11 +28,11 @@ export interface SpanScan {
 export async function scanSpans(engine: LocalEngine, scan: SpanScan, sink: PageSink): Promise<void> {
   const { query, spans, threads, heldBytesMax = HELD_PAGES_BYTES_MAX } = scan;
   const from = typeof query.start === 'object' && 'offset' in query.start ? Number(query.start.offset) : 0;
-  const readingOf = (span: LineSpan, firstOffset: number, offset: number): SourceRead => {
+  const readingOf = (span: LineSpan, firstOffset: number, offset: number): ScanQuery => {
     // `--count` needs no records. But a line too long for a reply must stop it too, so then request the records.
     const reply = sink.onlyCounts && span.lineBytesMax <= engine.replyBytesMax ? 'count' : 'records';
     const segments = [{ ...query.place.segments![0]!, base_offset: firstOffset }];
-    return { span, query: { ...query, place: { ...query.place, segments }, reply, start: { offset } } };
+    return { ...query, place: { ...query.place, segments }, span, reply, start: { offset } };
   };
   if (sink.left === 0) return;
   let firstOffset = Number(query.place.segments![0]!.base_offset ?? 0);

@@ -1,6 +1,5 @@
 /**
- * Counts the matches of one slice for a scan with `countBy`, like SQL's GROUP BY. A *row* is one combination of the
- * grouped fields' values. A *run* holds the counts for a range of offsets, and is sent to the main thread as a unit.
+ * Counts the matches of one slice for a scan with `countBy`, like SQL's GROUP BY.
  *
  * A match whose row can't be computed, such as one that doesn't decode, is delivered as a record. The caller then
  * reports what is wrong with it, or computes its row with schemas that only the caller can fetch.

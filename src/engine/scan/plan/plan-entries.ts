@@ -50,7 +50,7 @@ export function planEntries(
   segments: readonly SegmentSpec[],
   answers: CatalogAnswers,
 ): PlannedEntries {
-  const { filters: list, start = 'first', isSparse = false } = query;
+  const { filters: list, start = 'first', sparse: isSparse = false } = query;
   const isOfCatalog = answers.resolved.size + answers.refusals.size > 0 || start === 'next';
   if (!Object.isFrozen(list) || isOfCatalog || isContinuation(start))
     return { filters: planAll(query, segments, answers) };
@@ -117,7 +117,7 @@ export function checkNameBytes(text: string, limit: number, field: string): void
 }
 
 function planAll(query: ScanQuery, segments: readonly SegmentSpec[], answers: CatalogAnswers): FilterEntrySpec[] {
-  const { isSparse = false, start } = query;
+  const { sparse: isSparse = false, start } = query;
   const ids = new Set<string>();
   let textBytes = 0;
   const entries = query.filters.map((entry, index) => {

@@ -13,9 +13,9 @@ import { planFilterText } from './plan-filter.js';
 import { parseRequestOffset } from './plan-offset.js';
 import { planSegments } from './plan-segments.js';
 import { planSchemas } from './plan-schemas.js';
-import { planSource, type ScanPlan } from './plan.js';
+import { planSource } from './plan.js';
 import { NO_TOPIC } from './query.js';
-import type { Budgets, FilterTextSpec } from './spec.js';
+import type { Budgets, FilterTextSpec, ScanSpec } from './spec.js';
 
 /** The inputs of a plan other than the request. */
 export interface RangeInput {
@@ -28,9 +28,17 @@ export interface RangeInput {
   readonly deadlineMs?: number;
 }
 
+export interface RangePlan {
+  readonly spec: ScanSpec;
+  /** The segments sent in the request, indexed by `SegmentSpec.place.inline`. They share the body's memory. */
+  readonly inline: readonly Uint8Array[];
+  /** Instant on the process clock, in milliseconds. */
+  readonly deadlineAtMs: number;
+}
+
 export interface ExplainPlan<Job = ExplainJob> {
   /** It has one filter. For a diff, that is the entry `a`. */
-  readonly scan: ScanPlan;
+  readonly scan: RangePlan;
   readonly job: Job;
 }
 
@@ -57,7 +65,7 @@ export function planRange(
   request: RangeRequest,
   filter: FilterTextSpec,
   { requestId, arrivedAtMs, caps, deadlineMs }: RangeInput,
-): ScanPlan {
+): RangePlan {
   const { segments, inline } = planSegments(request.segments ?? [], request.isolation);
   const budgets = {
     // Records are counted, never delivered: no page fills before the range ends.

@@ -23,26 +23,19 @@ import type { ResolvedEntry } from './plan-resolved.js';
 import { planSchemas } from './plan-schemas.js';
 import { endingAt, type PlannedPartition } from './plan-segments.js';
 import { planTime, UNTIL_FIELD } from './plan-times.js';
-import type { ScanQuery, TopicLocation } from './query.js';
-import type { Budgets, ReplyEncoding, ScanSpec } from './spec.js';
+import type { ScanQuery, TopicLocation, WantedBudgets } from './query.js';
+import type { Budgets, ScanSpec, SegmentSpec } from './spec.js';
 
 /** In UTF-8 bytes. The request's schema can only count characters. */
 const GENERATION_BYTES_MAX = 128;
 
-export interface PlanInput {
-  readonly query: ScanQuery;
+/** What the runner has looked up for a query. */
+export interface PlanFacts {
   /** The segments to read, as the query's log has listed them. */
   readonly partition: PlannedPartition;
   readonly requestId: string;
-  /** Instant of arrival on the process clock, in milliseconds. */
-  readonly arrivedAtMs: number;
   /** The configured caps, none above `core/limits`. */
   readonly caps: Budgets;
-  /** What was negotiated for the reply. */
-  readonly encoding: ReplyEncoding;
-  readonly framed: boolean;
-  /** If true, a stream never flushes a page before it is full. Defaults to false. */
-  readonly wantsWholePages?: boolean;
   /** The catalog's answers for entries that name a group or a revision, by filter index. */
   readonly resolved?: ReadonlyMap<number, ResolvedEntry>;
   /** Only in a sparse scan: the entries that the catalog has refused, by filter index. */
@@ -51,52 +44,47 @@ export interface PlanInput {
   readonly isRestricted?: boolean | undefined;
 }
 
-export interface ScanPlan {
-  readonly spec: ScanSpec;
-  /** The segments sent in the request, indexed by `SegmentSpec.place.inline`. They share the body's memory. */
-  readonly inline: readonly Uint8Array[];
-  /** Instant on the process clock, in milliseconds. */
-  readonly deadlineAtMs: number;
-}
-
 /**
  * Plans a scan, or throws a `Refusal` whose `field` points at the member that is wrong
  * (docs/contract/scan-protocol.md §3).
  */
-export function planScan(input: PlanInput): ScanPlan {
-  const { query, partition, resolved = new Map(), refusals = new Map() } = input;
-  const { place, untilUs, end, isSparse } = query;
+export function planScan(query: ScanQuery, facts: PlanFacts): ScanSpec {
+  const { partition, resolved = new Map(), refusals = new Map() } = facts;
+  const { place, until, end, span, framed = true } = query;
   const source = planSource(place.source);
-  const { segments, inline = [], state } = partition;
+  const { segments, state } = partition;
   frameFormatOf([], segments);
   const entries = planEntries(query, segments, { resolved, refusals });
   const schemas = planSchemas(query.schemas);
-  const budgets = capBudgets(query.budgets ?? {}, input.caps);
+  const visible = end === undefined ? segments : endingAt(end, segments);
   return {
-    spec: {
-      requestId: input.requestId,
-      ...source,
-      partitionId: place.partition_id,
-      segments: end === undefined ? segments : endingAt(end, segments),
-      ...(state && { log: state }),
-      ...entries,
-      schemas,
-      ...(untilUs !== undefined && { until: planTime(untilUs, segments[0]?.format, UNTIL_FIELD) }),
-      reply: query.reply ?? 'records',
-      ...(query.countBy && { countBy: query.countBy }),
-      ...(query.lines && { lines: query.lines }),
-      encoding: input.encoding,
-      framed: input.framed,
-      flushes: input.framed && input.wantsWholePages !== true,
-      ...(isSparse && { isSparse }),
-      largeRecords: query.largeRecords ?? false,
-      diagnostic: query.isDiagnostic ?? false,
-      ...(input.isRestricted === true && { isRestricted: true }),
-      budgets,
-    },
-    inline,
-    deadlineAtMs: input.arrivedAtMs + budgets.deadline_ms,
+    requestId: facts.requestId,
+    ...source,
+    partitionId: place.partition_id,
+    segments: span === undefined ? visible : visible.map((segment) => limitToSpan(segment, span)),
+    ...(state && { log: state }),
+    ...entries,
+    schemas,
+    ...(until && { until: planTime(until.timestamp, segments[0]?.format, UNTIL_FIELD) }),
+    reply: query.reply ?? 'records',
+    ...(query.countBy && { countBy: query.countBy }),
+    ...(query.lines && { lines: query.lines }),
+    ...(query.search && { search: query.search }),
+    encoding: query.encoding ?? 'plain',
+    framed,
+    flushes: framed && query.wantsWholePages !== true,
+    ...(query.sparse && { isSparse: true }),
+    largeRecords: query.large_records ?? false,
+    diagnostic: query.diagnostic ?? false,
+    ...(facts.isRestricted === true && { isRestricted: true }),
+    ...(query.wantsWarnings && { warns: true }),
+    budgets: capBudgets(query, facts.caps),
   };
+}
+
+function limitToSpan(segment: SegmentSpec, span: NonNullable<ScanQuery['span']>): SegmentSpec {
+  const { start, end, identity, numbersLines } = span;
+  return { ...segment, startsAt: start, listed: { length: end, identity }, numbersLines };
 }
 
 /** Returns the names of the source, after checking their length in bytes. */
@@ -112,7 +100,7 @@ export function planSource(source: TopicLocation['source']): Pick<ScanSpec, 'str
  * Returns the budgets that apply: the requested or default values, lowered to the caps. `pages: 0` (no limit) stays 0,
  * because the other budgets and the deadline bound such a response.
  */
-export function capBudgets(wanted: NonNullable<ScanQuery['budgets']>, caps: Budgets): Budgets {
+export function capBudgets(wanted: WantedBudgets, caps: Budgets): Budgets {
   return {
     count: capBudget(wanted.count, COUNT_DEFAULT, caps.count),
     max_reply_bytes: capBudget(wanted.max_reply_bytes, MAX_REPLY_BYTES_DEFAULT, caps.max_reply_bytes),
@@ -124,6 +112,7 @@ export function capBudgets(wanted: NonNullable<ScanQuery['budgets']>, caps: Budg
   };
 }
 
-function capBudget(given: number | undefined, byDefault: number, cap: number): number {
-  return Math.min(given ?? byDefault, cap);
+/** A string above 2^53 gets rounded here. That is harmless, because every cap is far lower. */
+function capBudget(given: number | string | undefined, byDefault: number, cap: number): number {
+  return Math.min(Number(given ?? byDefault), cap);
 }

@@ -5,10 +5,9 @@ import {
   IndexSizeSchema,
   IndexStatusSchema,
 } from '../../../api/column-index.js';
-import { permitUnnamed } from '../../../core/access/caller.js';
 import { scanAccess } from '../../../core/access/scan-access.js';
 import { route, type RouteGroup } from '../route.js';
-import { queryOf } from '../scan-query.js';
+import { callerOf, queryOf } from '../scan-query.js';
 import { SCAN_EXAMPLE } from './openapi-examples.js';
 
 const { v, source, partition_id, filters } = SCAN_EXAMPLE;
@@ -45,19 +44,12 @@ export const COLUMNS: RouteGroup = {
       examples: [{ v, source, partition_id, segments: [SEGMENT], filters }],
       reply: { description: 'What was built.', schema: IndexBuiltSchema, example: BUILT },
       // A build reads what the scan would, so it needs the same permissions and takes a scan's slot.
-      handle: ({ body: { from_path: fromPath, ...request }, trace, runner, index }) =>
-        runner().withPrepared(
-          {
-            mayRead: scanAccess(trace, request),
-            query: queryOf(request),
-            encoding: 'json',
-            framed: true,
-            checkOwner: (owner) => permitUnnamed(trace.permit, ['filter:read'], owner),
-          },
-          trace,
-          trace.disconnected,
-          (prepared) => index().build(prepared, fromPath, trace.disconnected),
-        ),
+      handle: ({ body: { from_path: fromPath, ...request }, trace, runner, index }) => {
+        const caller = callerOf(trace, scanAccess(trace, request));
+        return runner().withPrepared(queryOf(request, { encoding: 'json' }), caller, trace.disconnected, (prepared) =>
+          index().build(prepared, fromPath, trace.disconnected),
+        );
+      },
     }),
     route({
       id: 'dropIndex',

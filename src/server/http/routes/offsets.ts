@@ -164,11 +164,7 @@ export const OFFSETS: RouteGroup = {
             async (query) => {
               // The answer tells which record matches next, so the caller must be allowed to read the partition.
               scanAccess(trace, { ...query.place, filters: query.filters });
-              return auditOffsetsPage(
-                trace.audit,
-                query,
-                await runner().readPage({ query }, trace, trace.disconnected),
-              );
+              return auditOffsetsPage(trace.audit, query, await runner().readPage(query, trace, trace.disconnected));
             },
             permitOf(call),
           );

@@ -11,8 +11,9 @@
 import { refuse } from '../../../core/error-codes.js';
 import { PAGES_DEFAULT } from '../../../core/limits/limits.js';
 import type { StoredOffsetCheck } from '../../status/group-monitor.js';
-import type { PreparedScan, RunRequest, ScanQuery, ScanSlot } from '../../run/run-request.js';
+import type { ScanQuery, ScanSlot } from '../../run/run-request.js';
 import type { ScanObserver } from '../../run/scan-observer.js';
+import type { PreparedScan } from '../../run/slice-driver.js';
 import { ScanFrameSchema } from '../../../api/reply-frames.js';
 import { PageSchema } from '../../../api/page.js';
 import { RECORD_FRAMES_TYPE, RECORDS_TYPE } from '../../../api/record-types.js';
@@ -32,14 +33,16 @@ import {
   scanStreamForm,
 } from '../accept.js';
 import { ScanAudit } from '../audit/scan-audit.js';
-import { permitUnnamed } from '../../../core/access/caller.js';
 import { scanAccess } from '../../../core/access/scan-access.js';
 import { closeIfUnread, SinglePageSink, ScanStream } from '../reply-stream.js';
 import { stackWithoutMessage } from '../log.js';
 import { route, type Route, type RouteCall, type RouteGroup } from '../route.js';
-import { dropUnset, queryOf, waitOf } from '../scan-query.js';
+import { callerOf, dropUnset, queryOf, waitOf } from '../scan-query.js';
 import { ScanSummary } from '../scan-summary.js';
 import { DELETIONS, OTHER_LANGUAGES, RECORD, REQUEST_ID, SATELLITES_POLICY, SCAN_EXAMPLE } from './openapi-examples.js';
+
+/** All scans of one caller may share the records that were sampled for hints. */
+const SHARED_SAMPLES = { sampleId: 'scans' };
 
 /** The parts of the example replies. */
 const HEAD = {
@@ -190,29 +193,17 @@ async function prepareScan(
   const isSinglePage = body.sparse !== true && body.filters.length === 1 && Number(body.pages ?? PAGES_DEFAULT) === 1;
   const form = chooseForm(accept, isSinglePage) ?? refuseAccept(accept);
   const { encoding, framed } = form;
-  const query = queryOf(body);
-  const run: RunRequest = {
-    slot: cleanup.slot,
-    rights: trace.rights,
-    baseOfView: trace.baseOfView,
-    query,
-    bodyMemory: trace.bodyMemory,
-    bodyBudget: trace.bodyBudget,
-    requestId: trace.requestId,
-    encoding,
-    framed,
-    mayRead,
-    wantsWarnings: true,
-    wantsHints: { sampleId: 'scans' },
-    // Running a saved filter on your own records reveals its content, so it requires `filter:read`.
-    checkOwner: (owner) => permitUnnamed(trace.permit, ['filter:read'], owner),
-  };
+  const query = queryOf(body, { encoding, framed, wantsWarnings: true, wantsHints: SHARED_SAMPLES });
+  let caller = callerOf(trace, mayRead);
   cleanup.checkStoredOffsets = groupMonitor?.createStoredOffsetCheck(query, trace.rights, createDryRun(call, cleanup));
   const wait = waitOf(body, Number(request.headers['content-length'] ?? config.http.json_body_max));
-  // A scan that waits for new records gives its slot back, and gets another slot afterwards.
-  if (wait !== undefined) cleanup.slot = await runner().waits.wait(run, wait, trace.disconnected);
-  const prepared = await runner().prepare({ ...run, slot: cleanup.slot }, trace.disconnected);
-  const { spec, deadlineAtMs } = prepared.planned;
+  if (wait !== undefined) {
+    // A scan that waits for new records gives its slot back. Its deadline counts from when it asks for the next one.
+    cleanup.slot = await runner().waits.wait(query, caller, cleanup.slot, wait, trace.disconnected);
+    caller = { ...caller, arrivedAtMs: cleanup.slot.arrivedAtMs };
+  }
+  const prepared = await runner().prepare(query, caller, trace.disconnected);
+  const { spec, deadlineAtMs } = prepared;
   summary.deadlineAtMs = deadlineAtMs;
   // The audit comes first. If the audit throws, the page is neither sent nor counted by the other observers.
   const observers = [audit.createObserver(spec), groupMonitor?.createObserver(query, spec, trace.rights), summary];
@@ -222,9 +213,9 @@ async function prepareScan(
 /** Returns a function that prepares a scan as this caller, only to see whether it is refused. */
 function createDryRun({ trace, runner }: RouteCall, cleanup: Cleanup): (query: ScanQuery) => Promise<void> {
   return async (query) => {
-    const { rights, baseOfView, requestId, disconnected } = trace;
-    const run = { slot: cleanup.slot, rights, baseOfView, requestId, query, encoding: 'plain', framed: true } as const;
-    await runner().prepare(run, disconnected);
+    const { shard, rights, baseOfView, requestId, disconnected } = trace;
+    const { arrivedAtMs } = cleanup.slot;
+    await runner().prepare(query, { shard, arrivedAtMs, requestId, rights, baseOfView }, disconnected);
   };
 }
 

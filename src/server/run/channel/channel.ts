@@ -276,15 +276,10 @@ export class Channel {
 
 /** Plans the sparse scan that each batch runs as. It has no filters yet, and no budget can stop it. */
 function planChannel({ place, requestId, options, registry }: ChannelScope): ScanSpec {
-  const { spec } = planScan({
-    query: { place, filters: [], isSparse: true, reply: 'offsets' },
-    partition: planSegments([{ records: [] }]),
-    requestId,
-    arrivedAtMs: 0,
-    caps: options.caps,
-    encoding: 'plain',
-    framed: true,
-  });
+  const spec = planScan(
+    { place, filters: [], sparse: true, reply: 'offsets' },
+    { partition: planSegments([{ records: [] }]), requestId, caps: options.caps },
+  );
   const all = Number.MAX_SAFE_INTEGER;
   const unlimited = { count: all, max_reply_bytes: all, max_examined: all, max_examined_bytes: all, pages: 0 };
   return { ...spec, registry: registry.name, budgets: { ...spec.budgets, ...unlimited } };

@@ -38,9 +38,10 @@ export async function locateOffset(
     start: startFor(to),
     reply: 'count',
     // Records before the time are skipped without being counted, so only the deadline limits the search.
-    budgets: { max_examined: 1, deadline_ms: DEADLINE_MS_MAX },
+    max_examined: 1,
+    deadline_ms: DEADLINE_MS_MAX,
   };
-  const page = await runner.readPage({ query }, asker, disconnected);
+  const page = await runner.readPage(query, asker, disconnected);
   const stored = storedBefore(to, page);
   // For a time after the last record, the scan read no record, so its page lacks the log's identity at that offset.
   // Scan again by offset to get the identity.

@@ -77,7 +77,7 @@ const NO_GROUP: ResolvedEntry = { policy: { group: { group_id: 0, policy_generat
 
 /** Stands in for `Policies.resolve` in a service without a catalog. Throws `unsupported` if the request needs one. */
 export function resolveWithoutCatalog(query: ScanQuery): ResolvedEntries {
-  if (query.catalogPositionMin !== undefined) refuseWithoutCatalog('/min_catalog_position');
+  if (query.min_catalog_position !== undefined) refuseWithoutCatalog('/min_catalog_position');
   // Entries that name a group or a revision are refused by the planner, which finds no answer for them.
   return collectResolvedEntries(query);
 }
@@ -139,7 +139,7 @@ export class Policies {
   ): Promise<ResolvedEntries> {
     const resolved = collectResolvedEntries(query);
     const confirmed = this.confirmation();
-    const { catalogPositionMin: least } = query;
+    const least = query.min_catalog_position === undefined ? undefined : Number(query.min_catalog_position);
     if (least !== undefined) checkPosition(await confirmed(), least);
     // Thousands of entries may name the same group. Look it up once.
     const known = new Map<string, ResolvedEntry>();
@@ -365,7 +365,7 @@ export class Policies {
   ): Promise<ResolvedEntry> {
     const { stream, topic, generation = '' } = query.place.source;
     const key = { stream, topic, group };
-    const least = query.catalogPositionMin ?? 0;
+    const least = Number(query.min_catalog_position ?? 0);
     const { entry } = await this.getOrLookUp(JSON.stringify([key, generation]), confirmed, () =>
       this.lookUpGroup(key, generation, field, least),
     );

@@ -45,7 +45,7 @@ export async function skipRecord(
       place: { ...log(), source: { stream: group.stream, topic: group.topic, generation }, partition_id, isolation },
       filters: [{ group: group.group }],
       reply: 'offsets',
-      budgets: { count: 1 },
+      count: 1,
     };
     let page = await scan({ ...query, start: 'next' });
     // All these scans share the request's deadline.

@@ -21,7 +21,7 @@ export async function scannedRange(
   const deadlineMs = wanted === undefined ? DEADLINE_MS_DEFAULT : DEADLINE_MS_MAX;
   const budgets = { max_examined: 1, deadline_ms: isPatient ? Infinity : deadlineMs };
   const readOne: ReadOne = async (start, reply) => {
-    const page = await readPage({ place, filters: [EVERY_RECORD], start, reply: reply ?? 'offsets', budgets });
+    const page = await readPage({ place, filters: [EVERY_RECORD], start, reply: reply ?? 'offsets', ...budgets });
     if (page.stop !== 'deadline' && page.stop !== 'cancelled') return page;
     return refuse('unavailable', 'This partition was not measured in time. Try again.');
   };

@@ -63,16 +63,10 @@ export function scan(
   const filters = [
     { dialect: 'cel', filter_text: where, codec, fault_policy: 'pass', foreign_policy: 'pass' } as const,
   ];
-  const plan = planScan({
-    query: { place, filters, countBy, lines, budgets: { count: 7, pages: 0 } },
-    partition: planSegments(place.segments!, undefined),
-    requestId: 'test',
-    arrivedAtMs: 0,
-    caps: CAPS,
-    encoding: 'plain',
-    framed: true,
-    wantsWholePages: true,
-  });
+  const partition = planSegments(place.segments!, undefined);
+  const query = { place, filters, countBy, lines, count: 7, pages: 0, wantsWholePages: true };
+  const spec = planScan(query, { partition, requestId: 'test', caps: CAPS });
+  const plan = { spec, inline: partition.inline, deadlineAtMs: spec.budgets.deadline_ms };
   const inline = inSharedMemory(plan.inline);
   const task = firstSliceTask({ ...plan, inline, scanKey: `${scans++}`, bounds: { ...WIDE_BOUNDS, recordsMax } });
   const pages: PlainPage[] = [];
