@@ -210,7 +210,20 @@ describe.each(Object.entries(FEEDS))('on %s', (name, { change, where, isDelete, 
       expect(delivered(advised, later)).toMatch(/^[^@]*acme[^@]*$/);
     });
 
-    it('so is a hashed one', async () => {
+    it('keep may not list columns of the row, and the old row whole', async () => {
+      const { oldRow } = CHANGE_FEEDS.find((feed) => feed.name === name)!;
+      const finding = await findingOf('still_visible', inserts, {
+        where,
+        keep: [`${row}.org`, `payload["${oldRow}"]`],
+      });
+      expect(finding).toHaveProperty('level', 'mistake');
+      const advised = { where, keep: JSON.parse(/give keep = (.*?) \(--/.exec(finding!.hint)![1]!) };
+      expect(await findingOf('still_visible', inserts, advised)).toBeUndefined();
+      const later = change('update', ACME, { ...ACME, email: 'first@acme.example' });
+      expect(delivered(advised, later)).toMatch(/^[^@]*acme[^@]*$/);
+    });
+
+    it('a hashed column is found in the old row too', async () => {
       const view = { where, hash: [`${row}.email`] };
       const finding = (await findingOf('still_visible', inserts, view))!;
       const advised = { where, hash: [...view.hash, /consumers get `([^`]*)`/.exec(finding.hint)![1]!] };

@@ -4,6 +4,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } 
 import type { ViewDefinition } from '../../../src/client/view.js';
 import { PROCESS_CLOCK } from '../../../src/core/clock.js';
 import type { FilterCheck, Finding } from '../../../src/api/filter-request.js';
+import { hasCode } from '../../../src/api/findings.js';
 import { newCatalog } from '../../support/catalog/catalog.js';
 import { fuzzSample } from '../../support/fuzz-mode.js';
 import { serviceWith, stopServices } from '../../support/http-service.js';
@@ -141,8 +142,43 @@ describe('a change stream', () => {
     await expectAdvice({ hide: [after] }, 'still_visible', { hide: [after, before] });
     await expectAdvice({ hash: [before] }, 'still_visible', { hash: [before, after] });
     await expectPassed({ keep: [`${prefix}before.id`, `${prefix}after.id`] });
+    const same = [`${prefix}after.id`, `${prefix}before.id`];
+    await expectAdvice({ keep: [same[0]!, `${prefix}before`] }, 'still_visible', { keep: same });
     const misspelt = { hide: [after, `${prefix}before.emial`] };
     expect(await expectRefused(misspelt, 'path_not_found', 'still_visible')).toContain(`mean \`${before}\`?`);
+  });
+
+  it.each([
+    ['after.id,before.*', 'after.id,before.id'],
+    ['after,before.id', 'before.id,after.id'],
+    ['after.id,after.home.city,before.id,before.home', 'after.id,after.home.city,before.id,before.home.city'],
+    ['after.id,updateDescription', 'after.id,updateDescription.updatedFields.id'],
+  ])('may not keep one version of a row whole, as in %s', async (keep, advised) => {
+    const row = { id: 1, home: { city: 'Bonn' } };
+    write([{ before: row, after: row, updateDescription: { updatedFields: row }, op: 'u' }]);
+    await expectAdvice({ keep: keep.split(',') }, 'still_visible', { keep: advised.split(',') });
+  });
+
+  it('may not keep before whole on an empty topic either', async () => {
+    await expectAdvice({ keep: ['after.id', 'before'] }, 'still_visible', { keep: ['after.id', 'before.id'] });
+  });
+
+  it('may keep a column of one row by its name, or an emptied row, but not a hidden column by *', async () => {
+    write([insert]);
+    await expectPassed({ keep: ['after.id', 'before.id', 'before.name'] });
+    await expectPassed({ keep: ['after.id', 'before'], hide: ['before.*'] });
+    await expectPassed({ keep: ['after', 'before.id'], hide: ['before.*'] });
+    write([{ before: null, after: { pin: 7 } }]);
+    await expectRefused({ keep: ['after.*', 'before.*'], hide: ['after.pin'] }, 'still_visible');
+  });
+
+  it('says that a column is delivered once any match has it, and offers no keep that is refused', async () => {
+    write([insert]);
+    expect(await expectRefused({ hide: ['after.email'] }, 'still_visible')).toMatch(/^Once a match fills/);
+    write([{ before: ROW, after: ROW }, insert]);
+    const hint = await expectRefused({ hide: ['after.email'] }, 'still_visible');
+    expect(hint).toMatch(/^Consumers still get `before.email`/);
+    expect(hint).not.toContain('`keep`');
   });
 
   it('may lose all of before, though after and the key repeat it', async () => {
@@ -216,6 +252,17 @@ describe('a field with the last name of a hidden one', () => {
     const hide = ['user.name'];
     expect(await expectRefused({ hide }, 'still_visible')).toContain('beside `payload`, `headers` and `record.key`');
     await expectPassed({ hide, keep: [path, 'payload', 'headers', 'record.key'] });
+  });
+
+  it("may stay in a private view if it is added to the list of today's fields", async () => {
+    write([{ id: 1, name: MARKER, host: { name: 'web' } }]);
+    const mistakesOf = async (lists: Lists): Promise<Finding[]> =>
+      (await check({ hide: ['name'], ...lists }, true))
+        .filter(hasCode('keep_missing', 'kept_whole', 'still_visible'))
+        .filter(({ level }) => level === 'mistake');
+    const [list, twin] = await mistakesOf({});
+    expect(twin!.hint).toContain('list it in `keep`, beside the other fields that they get.');
+    expect(await mistakesOf({ keep: [...list!.keep!, 'host.name'] })).toEqual([]);
   });
 
   it.each([EMAIL, '10.1.2.3', '3f2b8c1e-9d4a-4c6b-8e7f-0a1b2c3d4e5f', '4915112345678'])(

@@ -223,6 +223,8 @@ describe('a definition', () => {
     [{ hide: ['before'] }, 'needs `before`'],
     [{ hash: ['**.op'] }, 'needs `op`'],
     [{ where: 'true', keep: ['record.key', 'op', 'after.id'] }, 'needs `before`'],
+    [{ keep: ['record.key', 'op', 'after.id', 'after.org'] }, 'Add before.id,before.org to `keep`'],
+    [{ keep: ['record.key', 'op', 'before.id', 'before.pin'], hide: ['before.pin'] }, 'Add after.id to `keep`'],
   ])('is refused with %j', (change, words) => {
     expect(() => viewOutput({ ...OF_ACME, ...change })).toThrow(words);
   });

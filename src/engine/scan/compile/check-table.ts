@@ -15,10 +15,10 @@ import {
   inputWithoutOldValue,
   readsWholePayload,
 } from '../../filter/table/conditions.js';
-import type { FieldRule } from '../../rewrite/field-rule.js';
 import { EVERY_KEY } from '../../rewrite/listed-path.js';
-import { listedText } from '../plan/field-lists.js';
+import { covers, listedText } from '../plan/field-lists.js';
 import type { FilterTextSpec } from '../plan/spec.js';
+import { copyKeptPaths } from '../plan/unlisted-fields.js';
 import { type ParsedLists, passProblem, REWRITTEN_CODECS } from './hiding.js';
 
 export function checkTable(form: TableForm, filter: FilterTextSpec, lowered: LoweredFilter, lists: ParsedLists): void {
@@ -26,9 +26,7 @@ export function checkTable(form: TableForm, filter: FilterTextSpec, lowered: Low
     languageProblem(filter) ??
     passProblem(filter, lowered) ??
     keyProblem(lists) ??
-    (form === 'debezium'
-      ? (readingProblem(lowered) ?? eventProblem(lowered, lists.rules.payload))
-      : upsertProblem(lowered));
+    (form === 'debezium' ? (readingProblem(lowered) ?? eventProblem(lowered, lists)) : upsertProblem(lowered));
   if (problem !== undefined)
     refuse('invalid_request', `\`as_table\` "${form}" ${problem}`, { field: `${OPTION_FIELD}as_table` });
 }
@@ -90,7 +88,7 @@ function nameOf(input: Input): string {
   return input.from === 'search' ? 'the whole record with search()' : 'headers';
 }
 
-function eventProblem({ root }: LoweredFilter, payload: FieldRule): string | undefined {
+function eventProblem({ root }: LoweredFilter, { paths, rules: { payload } }: ParsedLists): string | undefined {
   const isLost = (path: readonly string[]): boolean => {
     const { action } = path.reduce((rule, name) => (rule.action === 'enter' ? rule.member(name) : rule), payload);
     return action === 'hide' || action === 'hash';
@@ -103,9 +101,14 @@ function eventProblem({ root }: LoweredFilter, payload: FieldRule): string | und
     .flatMap((event) => [operation, DEBEZIUM.oldRow, DEBEZIUM.row].map((name) => [...event, name]))
     .find(isLost);
   if (lost === undefined) return undefined;
-  const advice =
-    lost.at(-1) === operation
-      ? 'List it in `keep` if there is one, and not in `hide` or `hash`.'
-      : 'Keep or hide single columns, the same ones in before and after.';
-  return `needs \`${listedText('payload', lost)}\`, without which readers can't apply an event. ${advice}`;
+  const need = `needs \`${listedText('payload', lost)}\`, without which readers can't apply an event.`;
+  if (lost.at(-1) === operation) return `${need} List it in \`keep\` if there is one, and not in \`hide\` or \`hash\`.`;
+  const otherRow = lost.with(-1, lost.at(-1) === DEBEZIUM.row ? DEBEZIUM.oldRow : DEBEZIUM.row);
+  const isMasked = paths.some(
+    (path) => path.list !== 'keep' && covers(path, { ...path, part: 'payload', steps: lost }),
+  );
+  const columns = isMasked ? [] : copyKeptPaths(paths, otherRow, lost).map(({ text }) => text);
+  return columns.length > 0
+    ? `${need} Add ${columns.join(',')} to \`keep\`, so that both rows have the same columns.`
+    : `${need} Keep or hide single columns, the same ones in before and after.`;
 }

@@ -12,6 +12,9 @@ import type { Content, Image, Member } from './field-tree.js';
 /** The operation fields, `op` and `op_type`. An object with one is a change event even if it omits an image. */
 const OPERATIONS: readonly string[] = [DEBEZIUM.updateMark, GOLDENGATE_DELETE].flatMap(({ path }) => path);
 
+/** Where an update of MongoDB repeats the fields that it changed. */
+export const CHANGED_FIELDS: readonly string[] = ['updateDescription', 'updatedFields'];
+
 /** The fields of MongoDB's `updateDescription`, assumed for events in which it is null. */
 const UPDATE_DESCRIPTION: Content = {
   isImplied: true,
@@ -60,7 +63,7 @@ export function withImages(members: readonly Member[], feed: ChangeFeed = DEBEZI
     return { ...own, image, contents: isPartial ? [...own.contents, ...implied] : own.contents };
   };
   const marked = (member: Member): Member => {
-    if (member.name === 'updateDescription') return asChanges(member, implied);
+    if (member.name === CHANGED_FIELDS[0]) return asChanges(member, implied);
     return feed.metadata.includes(member.name) ? asMetadata(member, feed, named('source')) : member;
   };
   const others = members.filter((member) => member !== before && member !== after);
@@ -71,7 +74,9 @@ export function withImages(members: readonly Member[], feed: ChangeFeed = DEBEZI
 function asChanges(description: Member, row: readonly Content[]): Member {
   const contents = description.contents.map((content) => (content.isEmpty ? UPDATE_DESCRIPTION : content));
   return withEachMember({ ...description, contents, image: 'changes' }, (member) =>
-    member.name === 'updatedFields' ? { ...member, image: 'changes', contents: [...member.contents, ...row] } : member,
+    member.name === CHANGED_FIELDS[1]
+      ? { ...member, image: 'changes', contents: [...member.contents, ...row] }
+      : member,
   );
 }
 

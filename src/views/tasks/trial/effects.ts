@@ -26,8 +26,10 @@ export interface Twin {
   readonly by: 'name' | 'text';
   /** False if delivering the field may well be intended, as when `keep` lists it. */
   readonly isLikelyLeak: boolean;
-  /** True if the field is only inferred, as `before.email` is from `after.email` when `before` is null. */
+  /** True if the field is only inferred, as `before.email` is from `after.email` while no record has `before`. */
   readonly isImplied: boolean;
+  /** True if it is a likely leak by its text. It then stays a likely leak even if `keep` names it. */
+  readonly leaksText: boolean;
   /** The list to which the view's owner should add the field. */
   readonly list: 'hide' | 'hash';
 }
@@ -82,14 +84,16 @@ export function noteEffects(
     const end = steps.findIndex(isData);
     return pathText({ part, steps: end < 0 ? steps : steps.slice(0, end), keySteps }).slice(0, LISTED_PATH_LENGTH_MAX);
   };
-  const note = (field: Field, source: Field | RecordPath, by: Twin['by'], isLikelyLeak: boolean): void => {
+  const note = (field: Field, source: Field | RecordPath, by: Twin['by'], seemsUnwanted: boolean): void => {
     const list = 'list' in source && source.list === 'hash' && mayBeHashed(field) ? 'hash' : 'hide';
     // A match between connector metadata and a column is chance: `source.name` is no copy of the column `name`.
     const isChance = field.isMetadata === true && ('list' in source || !source.isMetadata);
+    const isLikelyLeak = seemsUnwanted && !isChance && !field.mayNeverCome;
     noteTwin(effects.twins, written(field), {
       hidden: 'list' in source ? listedText(source.part, source.steps) : written(source),
       by,
-      isLikelyLeak: isLikelyLeak && !isChance && !field.mayNeverCome,
+      isLikelyLeak,
+      leaksText: isLikelyLeak && by === 'text',
       isImplied: field.isImplied,
       list,
     });
@@ -110,7 +114,11 @@ export function noteEffects(
     const name = steps.at(-1) ?? '';
     // `**` enters every text and object, also one that it leaves as it is.
     const isKept = rule.action === 'keep' || rule.onlySeeksNames;
-    const isChosen = hasKeep && isKept && paths.some((path) => isAt(path, field, true));
+    // `before.*` doesn't choose `before.email`. Only a map's key has no other name in a path than `*`.
+    const choosesField = (path: RecordPath): boolean =>
+      isAt(path, field, true) &&
+      (isName(path.steps.at(-1)) || keyed.get(locationKey(field))?.includes(steps.length - 1) === true);
+    const isChosen = hasKeep && isKept && paths.some(choosesField);
     const [listed, other] = [listedNames.get(lastNameOf(field)), otherNames.get(lastNameOf(field))];
     if (listed !== undefined) note(field, listed, 'name', !isChosen);
     else if (other !== undefined && isKept && !isChosen) note(field, other, 'name', false);
@@ -131,6 +139,9 @@ export function noteTwin(twins: Effects['twins'], path: string, twin: Twin): voi
   const known = twins.get(path);
   const hasRoom = twins.size < (twin.isLikelyLeak ? 2 * NOTED_MAX : NOTED_MAX);
   if (known === undefined ? hasRoom : twin.isLikelyLeak && !known.isLikelyLeak) twins.set(path, twin);
+  if (known === undefined) return;
+  const [isImplied, leaksText] = [known.isImplied && twin.isImplied, known.leaksText || twin.leaksText];
+  twins.set(path, { ...twins.get(path)!, isImplied, leaksText });
 }
 
 /** The hidden texts of one record. Each method returns the hidden field that has such a text. */

@@ -10,7 +10,6 @@
  */
 import { LISTED_PATHS_MAX } from '../../../core/limits/rewrite-limits.js';
 import { Refusal } from '../../../core/error-codes.js';
-import { shellWord } from '../../../core/shell-word.js';
 import type { Finding } from '../../../api/filter-request.js';
 import { mistake } from '../../../api/findings.js';
 import type { RecordPart } from '../../../engine/rewrite/field-rule.js';
@@ -20,12 +19,13 @@ import { findKeptWhole, findMasksInside, lacksKeep } from '../../../engine/scan/
 import { type Field, FIELDS_MAX, isAt } from './field-tree.js';
 import type { Effects } from './effects.js';
 import type { Versions } from './former-names.js';
+import { wholeListAdvice } from './list-advice.js';
+import { type FoundEvents, withSameColumns } from './row-versions.js';
 
 /** What the list needs of a trial's results. */
-interface TrialFound extends Readonly<Record<'ofSchema' | 'ofMatches' | 'ofRejected', Effects>> {
+interface TrialFound extends FoundEvents, Readonly<Record<'ofSchema' | 'ofMatches' | 'ofRejected', Effects>> {
   readonly seen: SeenFields | undefined;
   readonly versions: Versions;
-  readonly knowsPayload: boolean;
   readonly isCut: boolean;
 }
 
@@ -111,12 +111,16 @@ export function keepListFindings(found: TrialFound, paths: readonly RecordPath[]
   ]);
   // If the fields of all nested objects make the list too long, those objects are listed whole.
   for (const entersObjects of found.isCut ? [false] : [true, false]) {
-    const listed = new ListWriter(seen, paths, entersObjects, isRewritable).write();
-    const keep = listed.filter((path) => !leaks.has(path));
-    if (keep.length === 0 || !isValid(keep)) continue;
+    const listed = new ListWriter(seen, withSameColumns(found, paths), entersObjects, isRewritable).write();
+    const safe = listed.filter((path) => !leaks.has(path));
+    if (!isValid(safe)) continue;
+    // If one version of a row is now listed by its columns, the other can't stay whole.
+    const same = withSameColumns(found, [...pathsOf({ keep: safe }), ...paths.filter(({ list }) => list !== 'keep')]);
+    const keep = [...new Set(same.flatMap(({ list, text }) => (list === 'keep' && !leaks.has(text) ? text : [])))];
+    if (!isValid(keep)) continue;
     const leftOut = listed.filter((path) => leaks.has(path));
     const hint =
-      `To deliver today's fields, give keep = ${JSON.stringify(keep)} (--keep ${shellWord(keep.join(','))}).` +
+      `To deliver today's fields, ${wholeListAdvice('keep', keep)}.` +
       (leftOut.length > 0 ? ` That leaves out ${leftOut.join(', ')}, where readers would get hidden data.` : '');
     return [{ ...mistake('keep_missing', hint), keep }];
   }

@@ -18,9 +18,13 @@ export function listsAdvice(paths: readonly Addition[], additions: readonly Addi
     const cli =
       whole.join(',').length > WHOLE_LENGTH_MAX
         ? `add ${JSON.stringify(textsIn(additions))} to \`${list}\``
-        : `give ${list} = ${JSON.stringify(whole)} (--${list} ${shellWord(whole.join(','))})`;
+        : wholeListAdvice(list, whole);
     const quoted = textsIn(additions).map((text) => JSON.stringify(text));
     return { cli, console: `${list} ${quoted.join(', ')}` };
   });
   return { cli: advice.map((one) => one.cli).join(' and '), console: advice.map((one) => one.console).join(' and ') };
+}
+
+export function wholeListAdvice(list: Addition['list'], texts: readonly string[]): string {
+  return `give ${list} = ${JSON.stringify(texts)} (--${list} ${shellWord(texts.join(','))})`;
 }

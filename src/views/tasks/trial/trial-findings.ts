@@ -15,6 +15,7 @@ import { trapFindings } from './hash-traps.js';
 import { type Addition, listsAdvice } from './list-advice.js';
 import { type MissingPath, SUGGESTIONS_MAX } from './missing-paths.js';
 import { namesakeFindings, namesakeOf } from './part-namesakes.js';
+import { rowVersionFindings } from './row-versions.js';
 import { encryptedPayloadFindings } from './schema-traps.js';
 import type { TrialFound, TrialTask } from './trial-task.js';
 import { typeHeaderFindings } from './type-headers.js';
@@ -32,11 +33,18 @@ const VERSIONS_CUT =
   "The topic's schema has too many versions or fields to compare all. If a listed field had another name in an old " +
   'version, list that name too.';
 
-export function trialFindings(found: TrialFound, paths: readonly RecordPath[], { latest }: TrialTask): Finding[] {
+export function trialFindings(
+  found: TrialFound,
+  paths: readonly RecordPath[],
+  { latest, isPrivate }: TrialTask,
+): Finding[] {
   const { ofSchema, ofMatches, ofRejected, schemaFailure } = found;
   const ofRecords = ofMatches.records > 0 ? ofMatches : ofRejected;
   const twins = new Map(ofRecords.twins);
   for (const [path, twin] of ofSchema.twins) noteTwin(twins, path, twin);
+  const ofRows = rowVersionFindings(found, paths);
+  // The notes would name the same columns, with a remedy that leaves the row whole.
+  if (ofRows.length > 0) for (const [path, { isLikelyLeak }] of twins) if (!isLikelyLeak) twins.delete(path);
   const filled = [...new Set([...ofSchema.filled, ...ofRecords.filled])];
   const listsKey = paths.some(({ list, part }) => list !== 'hide' && part === 'key');
 
@@ -47,7 +55,8 @@ export function trialFindings(found: TrialFound, paths: readonly RecordPath[], {
       paths,
       paths.filter((_, index) => !found.missing.get(index)?.tries),
     ),
-    ...leakFindings(twins, found, paths),
+    ...ofRows,
+    ...leakFindings(twins, found, paths, isPrivate),
     ...faultFindings(ofRecords, ofRecords === ofMatches ? 'matches' : 'records'),
     ...(ofRecords.faults.has('not_rewritable') ? [] : Array.from(found.unhashable, unhashableFinding)),
     ...encryptedPayloadFindings(latest.schema, paths),
@@ -116,11 +125,16 @@ function levelOf(paths: readonly Missing[]): Finding['level'] {
 }
 
 /** Reports hidden data that is still delivered. The last mistake also gives lists that fix all leaks by field name. */
-function leakFindings(twins: Effects['twins'], { versions }: TrialFound, paths: readonly RecordPath[]): Finding[] {
+function leakFindings(
+  twins: Effects['twins'],
+  { versions }: TrialFound,
+  paths: readonly RecordPath[],
+  isPrivate: boolean,
+): Finding[] {
   const renamed = [...versions.histories]
     .filter(([, { delivered }]) => delivered.size > 0)
     .map(([index, { delivered }]) => ({ ...paths[index]!, names: [...delivered] }));
-  const findings = [...twinFindings(twins, paths), ...renamed.slice(0, NOTED_MAX).map(renameFinding)];
+  const findings = [...twinFindings(twins, paths, isPrivate), ...renamed.slice(0, NOTED_MAX).map(renameFinding)];
   // A text inside another field has several remedies, and hiding that field may not be the best.
   const byName = [...twins].filter(([, { by, isLikelyLeak }]) => by === 'name' && isLikelyLeak);
   const additions: Addition[] = [
@@ -134,22 +148,23 @@ function leakFindings(twins: Effects['twins'], { versions }: TrialFound, paths: 
   return findings.map((one) => (one === last ? { ...one, hint, remedy } : one));
 }
 
-function twinFindings(twins: Effects['twins'], listed: readonly RecordPath[]): Finding[] {
-  // A new `keep` hides all that it doesn't list.
-  const beside = listed.some(({ list }) => list === 'keep') ? '' : ', beside `payload`, `headers` and `record.key`';
+function twinFindings(twins: Effects['twins'], listed: readonly RecordPath[], isPrivate: boolean): Finding[] {
+  // A new `keep` hides all that it doesn't list. A private view gets its list from the finding `keep_missing`.
+  const others = isPrivate ? 'the other fields that they get' : '`payload`, `headers` and `record.key`';
+  const beside = listed.some(({ list }) => list === 'keep') ? '' : `, beside ${others}`;
   const groups = new Map<string, Twin & { readonly paths: string[] }>();
   for (const [path, twin] of twins) {
     const key = JSON.stringify(twin);
     groups.set(key, { ...twin, paths: [...(groups.get(key)?.paths ?? []), path] });
   }
   const ordered = [...groups.values()].toSorted((a, b) => Number(a.by === 'name') - Number(b.by === 'name'));
-  return ordered.map(({ hidden, by, isLikelyLeak, isImplied, paths }) => {
-    const subject = isImplied ? 'Once a record fills what is null now, consumers get' : 'Consumers still get';
+  return ordered.map(({ hidden, by, isLikelyLeak, isImplied, leaksText, paths }) => {
+    const subject = isImplied ? 'Once a match fills what is null now, consumers get' : 'Consumers still get';
     const fact =
       by === 'name'
         ? `${subject} ${listText(paths)}, with the same name as \`${hidden}\`.`
         : `${subject} a string of \`${hidden}\`, in ${listText(paths)}.`;
-    const ifMeant = by === 'name' && isLikelyLeak ? ` If they may, list it in \`keep\`${beside}.` : '';
+    const ifMeant = isLikelyLeak && !leaksText ? ` If they may, list it in \`keep\`${beside}.` : '';
     const hint = `${fact} If they must not, hide that too.${ifMeant}`;
     return findingAt(isLikelyLeak ? 'mistake' : 'note', 'still_visible', hint);
   });

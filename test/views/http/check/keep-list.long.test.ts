@@ -178,6 +178,36 @@ describe('the list that a refusal prints', () => {
     expect((await deliveredBy(view, base)).map(({ value }) => String(value)).join()).not.toContain('@');
   });
 
+  it.each([
+    [{ keep: ['after', 'before'], hide: ['after.email'] }, 'after.id,after.total,before.id,before.total'],
+    [{ keep: ['after.id', 'before'], hide: ['before.email'] }, 'after.id,before.id'],
+  ])('has the same columns in both versions of a row, for %j', async (lists, keep) => {
+    expect((await refusalOf(baseWith(times(20, event)), lists)).keep!.join()).toBe(keep);
+  });
+
+  it('leads a view of a table from a missing old row, and from a whole one, to the same columns', async () => {
+    const base = baseWith(times(20, event));
+    const flags = ['--topic', base.name, '--private', '--as-table', 'debezium', '--where', 'after.total >= 0'];
+    const create = (more: string) =>
+      run(
+        'view',
+        'create',
+        'table',
+        ...flags,
+        '--overrule',
+        'no_acl',
+        '--keep',
+        `after.id,after.total,op,record.key${more}`,
+      );
+    expect((await create('')).error).toContain('Add before.id,before.total to `keep`');
+    expect(await create(',before')).toMatchObject({
+      code: 2,
+      error: expect.stringMatching(/still_visible[^]*after.id,after.total,op,record.key,before.id,before.total/),
+    });
+    const created = await create(',before.id,before.total');
+    expect(created.code, created.error).toBe(0);
+  });
+
   it('lists nested objects whole if their fields are too many for a list', async () => {
     const names = (prefix: string, count: number) =>
       times(count, (at) => prefix + at.toString(26).replaceAll(/\d/g, (digit) => 'qrstuvwxyz'[Number(digit)]!));
