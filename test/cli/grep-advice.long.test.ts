@@ -21,6 +21,37 @@ it.each([
   expect(error.split('\n').at(-2)).toBe(`winnow grep: ${last}`);
 });
 
+it.each([
+  ['record.time > timestamp("2020-01-01T00:00:00Z")', '`record.time`', '; did you mean `timestamp(time)`?'],
+  ['record.time.getHours() == 8', '`record.time`', '; did you mean `timestamp(time)`?'],
+  ['record.topic == "a"', '`record.topic`', '; did you mean `topic`?'],
+  ['record.schema_id == 1', '`record.schema_id`', ''],
+  ['record.key.id == 1', '`record.key`', ''],
+  ['has(record.key)', '`record.key`', ''],
+  ['headers.a == "b"', 'headers', ''],
+  ['"a" in headers', 'headers', ''],
+  ['headers.exists(h, h == "a")', 'headers', ''],
+])('says that %s can match no line', async (filter, member, fix) => {
+  expect(await winnow(['grep', filter], '{"time":"2026-01-31T08:00:00Z","topic":"a"}\n')).toEqual({
+    code: 1,
+    out: '',
+    error: `winnow grep: a line has no ${member}, only the fields of its payload${fix}\n`,
+  });
+});
+
+it('blames no member of `record` that the records have, or that the filter wants absent', async () => {
+  const silent = { code: 1, out: '', error: '' };
+  for (const filter of ['record.offset == 9', 'record.partition == 9', 'record.key == null && price == 9'])
+    expect(await winnow(['grep', filter], RECORD)).toEqual(silent);
+  const broker = await LogBroker.start();
+  onTestFinished(() => broker.stop());
+  broker.add('orders', { partitions: 1 });
+  broker.log('orders').append([RECORD]);
+  const grep = (filter: string) => winnow(['grep', filter, `kafka://${broker.address}/orders`]);
+  expect(await grep('record.time.getFullYear() == 1999 || record.topic == "a"')).toEqual(silent);
+  expect((await grep('record.schema == "a"')).error).toBe('winnow grep: no record has `record.schema`\n');
+});
+
 it('offers a path in the member `payload` for --count-by, although the first record lacks that path', async () => {
   const lines = '{"actor":"a","payload":{}}\n{"actor":"b","payload":{"action":"opened"}}\n';
   const countBy = (path: string) => winnow(['grep', 'true', '--count-by', path], lines);

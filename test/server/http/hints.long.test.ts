@@ -137,6 +137,18 @@ async function groupWith(filter: string): Promise<string> {
   return group;
 }
 
+it.each([
+  ['record.time > timestamp("2026-01-01T00:00:00Z")', '`record.time`'],
+  ['record.key == "a"', '`record.key`'],
+  ['headers.trace == "a"', 'headers'],
+])('a scan of more lines than it samples says that %s can match none', async (filter, member) => {
+  const bytes = Buffer.from('{"n":1}\n'.repeat(2000)).toString('base64');
+  const lines = { ...inline([]), segments: [{ format: 'ndjson', bytes }] };
+  expect(hintsIn(await scan(lines, entries(filter)))).toEqual([
+    `A line has no ${member}, only the fields of its payload.`,
+  ]);
+});
+
 /** What each route says about a filter. */
 const ROUTES: Record<string, (filter: string) => Promise<string[]>> = {
   page: async (filter) => hintsIn(await scan(inline(RECORDS), entries(filter))),

@@ -158,7 +158,8 @@ export class WhySample {
       !hasSelected || (root !== undefined && records.some(({ payload }) => payload?.includes(root)));
     const all = suspectsIn(payloads);
     const suspects = all.map((one) => (needsAll(one) ? one : despiteMatches(one)));
-    const hints = new Hints(suspects, payloads.regex);
+    const hasLines = records.every((found) => 'line' in found && !('schemas' in found));
+    const hints = new Hints(suspects, payloads.regex, undefined, { hasLines });
     const isThorough = suspects.some((one) => all.includes(one));
     let bytes = 0;
     const isWanted = (): boolean => !(isThorough ? hints.isCleared : showsNoMistake(hints, bytes, hasSelected));

@@ -149,19 +149,27 @@ const KEYS_MAX = 4_000;
 /** After this many records, only known fixes are tried, because looking for new ones costs more than decoding. */
 const SEARCHED_RECORDS_MAX = 1_000;
 
+/** What holds for all records of a sample. */
+interface SampleFacts {
+  /** False for a scan, and for a view that hides fields. A hint then has no value of a record, and lists no map's keys. */
+  readonly mayQuote: boolean;
+  /** True for lines of text, which never have a time, a key or headers. */
+  readonly hasLines: boolean;
+}
+
 export class Hints {
   readonly state: HintState;
   private readonly suspects: readonly Suspect[];
   private readonly regex: RegexEngine;
-  private readonly mayQuote: boolean;
+  private readonly facts: SampleFacts;
 
   constructor(
     suspects: readonly Suspect[],
     regex: RegexEngine,
     state?: HintState,
-    { mayQuote = true }: { mayQuote?: boolean } = {},
+    { mayQuote = true, hasLines = false }: Partial<SampleFacts> = {},
   ) {
-    this.mayQuote = mayQuote;
+    this.facts = { mayQuote, hasLines };
     this.suspects = suspects;
     this.regex = regex;
     this.state = state ?? { records: 0, cases: suspects.map(() => ({ ...newEvidence({ stage: -1 }), counts: {} })) };
@@ -185,7 +193,7 @@ export class Hints {
 
   /** `reading` must have all the record's headers. */
   add(reading: RecordValues): void {
-    const record = new SampledRecord(reading, this.regex, this.mayQuote);
+    const record = new SampledRecord(reading, this.regex, this.facts);
     this.state.records += 1;
     for (const [at, suspect] of this.suspects.entries()) {
       try {
@@ -382,13 +390,15 @@ export function despiteMatches(suspect: Suspect): Suspect {
 /** One record, as suspects see it. */
 export class SampledRecord {
   keysLeft = KEYS_MAX;
-  /** False for a scan, and for a view that hides fields. A hint then has no value of the record, and lists no map's keys. */
+  /** See `SampleFacts`. */
   readonly mayQuote: boolean;
+  readonly isLine: boolean;
   private readonly reading: RecordValues;
   private readonly regex: RegexEngine;
 
-  constructor(reading: RecordValues, regex: RegexEngine, mayQuote: boolean) {
+  constructor(reading: RecordValues, regex: RegexEngine, { mayQuote, hasLines }: SampleFacts) {
     this.mayQuote = mayQuote;
+    this.isLine = hasLines;
     this.reading = reading;
     this.regex = regex;
   }

@@ -42,7 +42,7 @@ import { withPaddedTimes } from './padded-times.js';
  */
 export type Undecoded = { readonly payload: Buffer | null; readonly schemas?: readonly SchemaInput[] } & (
   | { readonly line: number }
-  | { readonly record: LogRecord; readonly partition?: number | undefined }
+  | { readonly record: LogRecord; readonly partition?: number | undefined; readonly topic?: string | undefined }
 );
 
 /** A record of a log, apart from its payload. */
@@ -197,8 +197,13 @@ export class RecordDecoder {
     const { schemas } = found;
     if (schemas && !this.ofFiles.has(schemas)) this.ofFiles.set(schemas, this.decodersWith(planSchemas(schemas)));
     const decoders = schemas ? this.ofFiles.get(schemas)! : this.decoders;
-    const offsetAndPartition = 'record' in found && { offset: BigInt(found.record.offset), partition: found.partition };
-    const record = { payload: payloadOf(found), key: stored?.key, headers: () => headers, ...offsetAndPartition };
+    const ofLog = 'record' in found && {
+      offset: BigInt(found.record.offset),
+      timeNanos: found.record.timestamp === 0n ? undefined : found.record.timestamp * 1000n,
+      partition: found.partition,
+      topic: found.topic,
+    };
+    const record = { payload: payloadOf(found), key: stored?.key, headers: () => headers, ...ofLog };
     return new RecordValues(this.filter, decoders, this.decoderLimits, headers, record);
   }
 }

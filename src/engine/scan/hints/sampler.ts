@@ -212,7 +212,7 @@ export class HintSampler {
     const limits = { ...ofScans, maxPayloadBytes, workMax: SAMPLED_RECORD.workMax };
     // A hint about `search` guesses at records that weren't sampled, which would be a false alarm for a rare text.
     const suspects = suspectsOfFilter(dialect, lowered, regex).filter(({ isSearch }) => !isSearch);
-    const hints = new Hints(suspects, regex, before?.state, { mayQuote: mayQuote(spec) });
+    const hints = new Hints(suspects, regex, before?.state, { mayQuote: mayQuote(spec), hasLines: hasLines(slice) });
     if (hints.isCleared) return NO_MISTAKE;
     const evaluator = new Evaluator(lowered, sharedDecoders(scan.schemas)(lowered), regex);
     let { records, hasSelected, nextOffset } = before ?? NO_MISTAKE;
@@ -327,12 +327,18 @@ function isInline({ segments }: ScanSpec): boolean {
 }
 
 /** The cache key's prefix: the caller and the source. All partitions that a caller sends inline share a sample. */
-function scopeOf({ spec, scan }: SampledSlice): string {
+function scopeOf(slice: SampledSlice): string {
+  const { spec, scan } = slice;
   const { hintsFor, stream, topic, generation, partitionId, segments, search } = spec;
   const files = segments.flatMap(({ place, isListed }) => ('inline' in place || isListed === true ? [] : place));
   const { store } = segments[0]!.place as { store?: string };
   const stored = isInline(spec) || search !== undefined ? [] : [partitionId, store, files];
-  return JSON.stringify([hintsFor!.caller, stream, topic, generation, scan.schemas.key, stored, mayQuote(spec)]);
+  const source = [stream, topic, generation, scan.schemas.key, stored, hasLines(slice)];
+  return JSON.stringify([hintsFor!.caller, ...source, mayQuote(spec)]);
+}
+
+function hasLines({ cursor }: SampledSlice): boolean {
+  return cursor.opened.some((segment) => segment?.format === 'ndjson');
 }
 
 /** A search's caller may read the whole topic. A scan's caller may pass its hints on to a subscriber who may not. */

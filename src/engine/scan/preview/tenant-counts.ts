@@ -31,7 +31,7 @@ export class TenantCounter {
   /** Returns the values of the record's tenant field. An enum yields both its name and its number. */
   private tenantsOf(reading: RecordValues): string[] {
     try {
-      return new SampledRecord(reading, this.regex, false)
+      return new SampledRecord(reading, this.regex, { mayQuote: false, hasLines: false })
         .valuesOf(this.field)
         .flatMap((value) => [byName(value), plainOf(unwrapped(value))])
         .filter((value) => isNumber(value) || (typeof value === 'string' && value.length <= TENANT_LENGTH_MAX))

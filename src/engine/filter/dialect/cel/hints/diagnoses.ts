@@ -32,6 +32,7 @@ import {
   kindFixes,
   kindOf,
   likelyUnitOf,
+  lineFixes,
   nameFixes,
   nearName,
   normalizeName,
@@ -51,6 +52,8 @@ const [STAGE_NULL, STAGE_VALUE, STAGE_HIDING] = [100, 101, 102];
 const NOTHING: Finding = { symptom: { stage: -1 } };
 /** Never reported, because it has no fix. It keeps the suspect under examination until a record has a value. */
 const NULL_IN_COLUMN: Finding = { symptom: { stage: STAGE_NULL, needsFix: true, isOfType: true } };
+/** The members of `record` that a filter always sees, even if the sample doesn't have them. */
+const ALWAYS_SET: ReadonlySet<unknown> = new Set(['partition', 'offset', 'size']);
 const KEYS_SHOWN = 8;
 const YEAR_NANOS = 365n * 86_400n * SECOND_NANOS;
 
@@ -191,11 +194,13 @@ export function diagnoseField(record: SampledRecord, site: Site, wanted: Truth):
   const name = `\`${shown(canonicalText(node, variables))}\``;
   const { owner, path } = partsOf(node);
   const fixes = nameFixes(record, site, owner, path);
-  if (isRoot(owner, 'record') && path[0] !== 'key')
-    return { symptom: { stage: 0, start: `${name} doesn't read the payload`, needsFix: true }, fixes };
   const values = valuesOf(record, node).filter((one) => one !== null || !isRecordKey(node));
+  if (isRoot(owner, 'record') && path[0] !== 'key' && (values.length > 0 || ALWAYS_SET.has(path[0])))
+    return { symptom: { stage: 0, start: `${name} doesn't read the payload`, needsFix: true }, fixes };
   if (values.length > 0) return diagnoseValues(record, values, site, name, wanted);
   if (isRoot(owner, 'headers') || isRoot(owner, 'record')) {
+    const ofLine = diagnoseLine(record, site, wanted);
+    if (ofLine !== undefined) return { ...ofLine, fixes: chained(fixes, lineFixes(record, site)) };
     const what = isRoot(owner, 'headers') ? `the header \`${shown(String(path[0]))}\`` : name;
     return { symptom: { stage: 0, records: 'none', end: ` has ${what}`, isExpected: isGuarded(owner, path) }, fixes };
   }
@@ -233,6 +238,14 @@ export function diagnoseField(record: SampledRecord, site: Site, wanted: Truth):
     },
     fixes,
   };
+}
+
+/** Checks a use of the headers, or of a member of `record` that is missing. No later line can have those either. */
+export function diagnoseLine(record: SampledRecord, { node, condition, valuesOf }: Site, wanted: Truth): Finding {
+  if (!record.isLine || valuesOf(record, condition).includes(wanted === MATCH)) return undefined;
+  const { owner, path } = partsOf(node);
+  const what = isRoot(owner, 'headers') ? 'headers' : `\`record.${path[0]}\``;
+  return { symptom: { stage: 0, start: `a line has no ${what}, only the fields of its payload` } };
 }
 
 /** False if each match has the field, so that a match shows that its name is right. `orValue` is a `? :` here. */

@@ -21,6 +21,7 @@ import {
   type CelNode,
   childrenOf,
   isRecordKey,
+  isRoot,
   type NodeOf,
   pathOf,
   type TextSpan,
@@ -154,6 +155,14 @@ export function innerPayloadFixes(site: Site, inner: TermValue): Fix[] {
   const field = fieldText(['payload']);
   const isOfHiddenField = !(inner instanceof Map);
   return fix(field, `did you mean \`${field}\`?`, edited(site, [site.node, field]), { isOfHiddenField });
+}
+
+/** Fixes a member of `record` that a line has in its payload, such as `time` for `record.time`. */
+export function* lineFixes(record: SampledRecord, site: Site): Generator<Fix> {
+  const { owner, path } = partsOf(site.node);
+  const field = path[0] === 'time' ? `timestamp(${fieldText(path)})` : fieldText(path);
+  if (isRoot(owner, 'record') && site.valuesOf(record, field).length > 0)
+    yield* fix(field, `did you mean \`${field}\`?`, edited(site, [site.node, field]));
 }
 
 /** Fixes a `size(payload)` that is meant as bytes. */

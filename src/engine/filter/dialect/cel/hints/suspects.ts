@@ -23,6 +23,7 @@ import { type CelNode, childrenOf, isRoot, type NodeOf } from '../tree.js';
 import {
   diagnoseConversion,
   diagnoseField,
+  diagnoseLine,
   diagnoseMessageType,
   diagnoseSubtraction,
   type Finding,
@@ -170,14 +171,17 @@ function suspectsIn(
     };
     const isHyphenated = node.kind === 'call' && /^[\w.]+(?:-[\w.]+)+$/.test(text.slice(node.start, node.end));
     const isConversion = node.kind === 'call' && convertsOneValue(node);
-    const isField = (isStep(node) || isRoot(node, 'payload')) && !(parent !== undefined && isStep(parent));
+    const isWholePath = !(parent !== undefined && isStep(parent));
+    const isField = (isStep(node) || isRoot(node, 'payload')) && isWholePath;
     const symptomIn = isHyphenated
       ? diagnoseSubtraction
       : isConversion
         ? diagnoseConversion
         : isField
           ? diagnoseField
-          : undefined;
+          : isRoot(node, 'headers') && isWholePath
+            ? diagnoseLine
+            : undefined;
     const suspect: Suspect | undefined = symptomIn && {
       span,
       wanted,
