@@ -153,14 +153,11 @@ describe('a change stream', () => {
     ['after,before.id', 'before.id,after.id'],
     ['after.id,after.home.city,before.id,before.home', 'after.id,after.home.city,before.id,before.home.city'],
     ['after.id,updateDescription', 'after.id,updateDescription.updatedFields.id'],
-  ])('may not keep one version of a row whole, as in %s', async (keep, advised) => {
+  ])('may not keep one version of a row whole, as in %s, with or without records', async (keep, advised) => {
+    await expectRefused({ keep: keep.split(',') }, 'still_visible');
     const row = { id: 1, home: { city: 'Bonn' } };
     write([{ before: row, after: row, updateDescription: { updatedFields: row }, op: 'u' }]);
     await expectAdvice({ keep: keep.split(',') }, 'still_visible', { keep: advised.split(',') });
-  });
-
-  it('may not keep before whole on an empty topic either', async () => {
-    await expectAdvice({ keep: ['after.id', 'before'] }, 'still_visible', { keep: ['after.id', 'before.id'] });
   });
 
   it('may keep a column of one row by its name, or an emptied row, but not a hidden column by *', async () => {
