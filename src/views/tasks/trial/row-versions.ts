@@ -18,11 +18,14 @@ import { CHANGED_FIELDS } from './change-events.js';
 import { NOTED_MAX } from './effects.js';
 import { hidesEveryMember } from './field-tree.js';
 import { wholeListAdvice } from './list-advice.js';
-import type { TrialFound } from './trial-task.js';
 
 type Steps = readonly Step[];
 
-export type FoundEvents = Pick<TrialFound, 'events' | 'knowsPayload'>;
+/** What a trial knows of the topic's change events. See `TrialFound`. */
+export interface FoundEvents {
+  readonly events: ReadonlySet<string>;
+  readonly knowsPayload: boolean;
+}
 
 /** One object, such as the row or its `address`, in two versions of the row. */
 interface Gap {
