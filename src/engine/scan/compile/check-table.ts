@@ -103,7 +103,7 @@ function eventProblem({ root }: LoweredFilter, { paths, rules: { payload } }: Pa
   if (lost === undefined) return undefined;
   const need = `needs \`${listedText('payload', lost)}\`, without which readers can't apply an event.`;
   if (lost.at(-1) === operation) return `${need} List it in \`keep\` if there is one, and not in \`hide\` or \`hash\`.`;
-  const otherRow = lost.with(-1, lost.at(-1) === DEBEZIUM.row ? DEBEZIUM.oldRow : DEBEZIUM.row);
+  const otherRow = [...lost.slice(0, -1), lost.at(-1) === DEBEZIUM.row ? DEBEZIUM.oldRow : DEBEZIUM.row];
   const isMasked = paths.some(
     (path) => path.list !== 'keep' && covers(path, { ...path, part: 'payload', steps: lost }),
   );
