@@ -52,7 +52,7 @@ interface FeatureWorker extends SliceWorker {
 type Writable<T> = { -readonly [Name in keyof T]: T[Name] };
 
 /** A slice's reply, while the features add to it. */
-export type ReplyDraft = Writable<SliceReply> & { state: Writable<ScanState> };
+export type ReplyDraft = Writable<Omit<SliceReply, 'state'>> & { state: Writable<ScanState> };
 
 export interface SliceHooks {
   /** Runs after the last record, while pages can still be closed. */
