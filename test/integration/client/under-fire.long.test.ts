@@ -56,12 +56,12 @@ class Member {
       await this.awake();
       if (this.isDead) return new Response('', { status: 410 });
       const reply = await fetch(url, init);
-      const text = await reply.text();
+      const body = Buffer.from(await reply.arrayBuffer());
       if (reply.ok && String(url).endsWith('/heartbeat')) {
-        this.assigned = (JSON.parse(text) as Assignment).partitions;
+        this.assigned = (JSON.parse(body.toString()) as Assignment).partitions;
       }
       await this.awake();
-      return new Response(text, reply);
+      return new Response(body, reply);
     };
     const handle = async (record: WinnowRecord): Promise<void> => {
       if (this.isDead) throw new Error('dead');
@@ -123,6 +123,7 @@ it('members under fire handle every record in order, and repeat one only after a
     for await (const _ of ticks(1000)) {
       // At least one failure must have left a record to repeat.
       if (++second > SECONDS && witness.repeats > 0) break;
+      expect(witness.faults).toEqual([]);
       for (const id of topic.lengths.keys()) topic.append(id, 'mmm');
       const awake = [...live].filter(({ wakesAtMs }) => wakesAtMs + POLL_MS < performance.now());
       if (live.size < MEMBERS && random.chance(0.7)) join();
