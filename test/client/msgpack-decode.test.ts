@@ -25,7 +25,7 @@ const { members } = fc.letrec((tie) => ({
   ),
 }));
 
-test('maps are decoded as soon as their last byte arrives, in chunks of any length', () => {
+test('maps are decoded as soon as their last byte arrives, in chunks of any length', async () => {
   const property = fc.property(fc.array(members, { maxLength: 3 }), fc.integer({ min: 1, max: 40 }), (maps, step) => {
     const encoded = maps.map(encodeMsgpack);
     const bytes = Buffer.concat(encoded);
@@ -38,7 +38,7 @@ test('maps are decoded as soon as their last byte arrives, in chunks of any leng
     expect(found).toEqual(maps);
     expect(decoder.hasRest).toBe(false);
   });
-  fc.assert(property, { seed: 1, numRuns: 100 });
+  await fc.assert(property, { seed: 1, numRuns: 100 });
 });
 
 test('a reply that is cut at any byte is an error', () => {

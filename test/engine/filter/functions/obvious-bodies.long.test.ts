@@ -174,6 +174,8 @@ describe('a new function', () => {
 
   it('is in the docs and in the console', () => {
     expect(functionTable()).toContain('| `text.cut(integer)`, `text.cut(integer, integer)` | a trial |');
-    expect(consoleFunctions()).toContain(JSON.stringify({ call: 'glued("|")', of: ['list', 'map'] }).slice(1));
+    expect(consoleFunctions()).toContain(
+      JSON.stringify({ call: 'glued("|")', of: ['list', 'map'], gives: ['string'] }).slice(1),
+    );
   });
 });

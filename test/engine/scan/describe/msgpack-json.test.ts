@@ -10,7 +10,7 @@ import { fuzzSeed } from '../../../support/fuzz-mode.js';
 const LIMITS = { maxDepth: 3, maxPayloadBytes: 4096, isTyped: true };
 const packr = new Packr({ useRecords: false, variableMapSize: true });
 
-it('agrees with the reference decoder on random payloads, also with a changed byte', () => {
+it('agrees with the reference decoder on random payloads, also with a changed byte', async () => {
   const values = fc.anything({ withBigInt: false, withDate: true, stringUnit: 'binary', maxDepth: 4, maxKeys: 4 });
   let written = 0;
   const agrees = fc.property(values, fc.option(fc.tuple(fc.nat(), fc.nat(255)), { freq: 2 }), (value, change) => {
@@ -22,7 +22,7 @@ it('agrees with the reference decoder on random payloads, also with a changed by
     const decoded = decodeMsgpackPayload(payload, LIMITS);
     expect(json).toBe(decoded.ok && readableJson(decoded.value));
   });
-  fc.assert(agrees, { seed: fuzzSeed(1), numRuns: 2000 });
+  await fc.assert(agrees, { seed: fuzzSeed(1), numRuns: 2000 });
   expect(written).toBeGreaterThan(500);
 });
 
