@@ -28,8 +28,9 @@ afterAll(() => fleet.stop());
 const fetchTampered: typeof fetch = async (url, init) => {
   const { pathname } = new URL(String(url));
   asked.push(pathname);
-  const reply = await fetch(url, init);
-  if (tamper === undefined || pathname !== '/v1/scan') return reply;
+  if (tamper === undefined || pathname !== '/v1/scan') return fetch(url, init);
+  // A page is easiest to change as JSON, which the client accepts too.
+  const reply = await fetch(url, { ...init, headers: { ...init?.headers, accept: 'application/json' } });
   const page = (await reply.json()) as Tampered;
   tamper(page);
   return Response.json(page);

@@ -112,7 +112,7 @@ describe('a registry that is read', () => {
     truncateSync(join(folder, '7.avsc'), SCHEMA_BYTES_MAX + 1);
     expect(refusal()).toMatchObject({ code: 'too_large', limit: SCHEMA_BYTES_MAX, given: SCHEMA_BYTES_MAX + 1 });
     for (let id = 0; id <= SCHEMA_REGISTRY_BYTES_MAX / SCHEMA_BYTES_MAX; id += 1) {
-      put(`${id}.avsc`, '');
+      put(`${id}.avsc`, '{}');
       truncateSync(join(folder, `${id}.avsc`), SCHEMA_BYTES_MAX);
     }
     expect(refusal()).toMatchObject({ code: 'too_large', limit: SCHEMA_REGISTRY_BYTES_MAX });
