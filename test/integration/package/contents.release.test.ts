@@ -71,7 +71,6 @@ it('holds the licence of each bundled library', () => {
     '@codemirror/state',
     '@codemirror/view',
     '@lezer/common',
-    '@lezer/highlight',
     '@marijn/find-cluster-break',
     '@tanstack/virtual-core',
     'bowser',
