@@ -2,7 +2,7 @@
  * The state of one slice while a worker runs it. The loop over records and the filters' pagers read it, and the
  * features of a scan (`slice-features.ts`) adjust it before the loop starts.
  *
- * Invariant: after `start`, only the pages, the counters and what is known about the log's end still change.
+ * Invariant: the filters and their program don't change after `start`.
  */
 import type { Clock } from '../../core/clock.js';
 import type { ContinuationHint } from '../../api/continuation.js';

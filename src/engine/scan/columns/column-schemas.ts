@@ -22,7 +22,7 @@ export interface SchemaHashes {
 }
 
 /** The schema that was looked up while the current record's payload was read. */
-export class SchemaLookup {
+export class UsedSchema {
   name: SchemaName | undefined;
   kind: IdKind | undefined;
   /** True if another schema was looked up too. */
@@ -52,7 +52,7 @@ export class RowSchemas {
   }
 
   /** Returns the row's schema code. Undefined if the row's value can't be tied to one schema, and so can't be kept. */
-  codeOf({ name, kind, hasOthers }: SchemaLookup): number | undefined {
+  codeOf({ name, kind, hasOthers }: UsedSchema): number | undefined {
     if (name === undefined) return 0;
     if (hasOthers) return undefined;
     const key = kind === undefined ? name : `${kind} ${name}`;

@@ -9,7 +9,7 @@ import { BROKEN_HEADERS, ValueReader } from '../../filter/compiled/value-reader.
 import type { Leaf } from '../../filter/ir.js';
 import type { Frame } from '../../segment/frame.js';
 import { type Block, CODE_BROKEN_HEADERS, CODE_NOT_KEPT, encodeBlock } from './block.js';
-import { RowSchemas, type SchemaHashes, SchemaLookup } from './column-schemas.js';
+import { RowSchemas, type SchemaHashes, UsedSchema } from './column-schemas.js';
 import { Dictionary } from './dictionary.js';
 import { IntegerList } from './packed-integers.js';
 import type { ColumnPlan, PlannedColumn } from './plan.js';
@@ -22,14 +22,14 @@ interface RecordedColumn {
   readonly dictionary: Dictionary;
   readonly codes: IntegerList;
   /** Shared by the columns that read the payload in the same way, because only the first of them parses it. */
-  readonly lookup: SchemaLookup;
+  readonly lookup: UsedSchema;
   readonly schemas: RowSchemas;
 }
 
 export interface Recording extends SchemaHashes {
   readonly program: InspectableProgram;
   /** Makes the program note its schema lookups in `lookup` from now on. */
-  noteLookupsIn(lookup: SchemaLookup): void;
+  noteLookupsIn(lookup: UsedSchema): void;
 }
 
 /** The largest step between offsets that can be packed. */
@@ -45,7 +45,7 @@ export function compileRecording<Schema extends FamilySchema>(
   finder: SchemaFinder<Schema> & SchemaHashes,
 ): Recording {
   const filters = columns.map((column) => ({ ...column.filter, root: leafThatReads(column) }));
-  let lookup: SchemaLookup | undefined;
+  let lookup: UsedSchema | undefined;
   const named: typeof finder.named = (name, kind) => {
     lookup?.note(name, kind);
     return finder.named(name, kind);
@@ -79,11 +79,11 @@ export class BlockRecorder {
 
   constructor(plan: ColumnPlan, recording: Recording) {
     const { places } = recording.program;
-    const lookups = new Map<object | null, SchemaLookup>();
+    const lookups = new Map<object | null, UsedSchema>();
     this.recording = recording;
     this.columns = plan.columns.map(({ name, detail, filter, source }) => {
       const reader = new ValueReader(places, filter, source);
-      const lookup = lookups.getOrInsert(reader.isHeader ? null : places.payloadOf(filter), new SchemaLookup());
+      const lookup = lookups.getOrInsert(reader.isHeader ? null : places.payloadOf(filter), new UsedSchema());
       const schemas = new RowSchemas(recording);
       return { name, detail, reader, dictionary: new Dictionary(), codes: new IntegerList(), lookup, schemas };
     });

@@ -30,18 +30,18 @@ export function msgpackJson(payload: Uint8Array, { maxDepth, maxPayloadBytes }: 
   return writeValue(0, maxDepth) === payload.length ? output.bytes.toString('utf8', 0, output.length) : undefined;
 }
 
-/** Returns the position after the value, or GAVE_UP. `room` is how many levels may still open. */
-function writeValue(start: number, room: number): number {
+/** Returns the position after the value, or GAVE_UP. Lists and maps may nest `depthLeft` more levels. */
+function writeValue(start: number, depthLeft: number): number {
   const content = cursor.head(start);
   const { family, length } = cursor;
-  if (content < 0 || room < 0) return GAVE_UP;
-  if (family >= LIST) return writeEntries(content, length, family === MAP, room - 1);
+  if (content < 0 || depthLeft < 0) return GAVE_UP;
+  if (family >= LIST) return writeEntries(content, length, family === MAP, depthLeft - 1);
   const isScalar = family >= INTEGER && family <= FLOAT && !(family === FLOAT && length === 4);
   const isWritten = family === TEXT ? writeText(content, content + length) : isScalar && writeScalar(start);
   return isWritten ? content + length : GAVE_UP;
 }
 
-function writeEntries(first: number, count: number, isMap: boolean, room: number): number {
+function writeEntries(first: number, count: number, isMap: boolean, depthLeft: number): number {
   if (isMap && count > KEYS_MAX) return GAVE_UP;
   const brackets = isMap ? BRACKETS.map : BRACKETS.list;
   const keyHashes: number[] = [];
@@ -59,7 +59,7 @@ function writeEntries(first: number, count: number, isMap: boolean, room: number
       keyHashes.push(hash);
       output.literal(COLON);
     }
-    at = writeValue(at, room);
+    at = writeValue(at, depthLeft);
   }
   output.literal(brackets[1]);
   return at;

@@ -1,7 +1,9 @@
 /**
- * Defines the line that `winnow grep` prints for a match, without its line feed and without the file name and the line
- * number or offset in front. Workers call it (`line-printer.ts`), and so does the command for a match that a worker
- * declines or that a service sends.
+ * Formats a match for `winnow grep`. In the output `orders.jsonl:7:{"id":1}`, this file makes `{"id":1}`, and the
+ * command adds the prefix and the line feed.
+ *
+ * Workers call these functions (`line-printer.ts`). So does the command, for a match that a worker declines or that a
+ * service sends.
  */
 import { objectText } from '../../../core/json/object-text.js';
 import { stringOf } from '../../../core/json/text-at.js';

@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 import { type RegistrySchema, schemaHash } from '../../../../src/engine/codec/schema-source.js';
-import { RowSchemas, SchemaLookup } from '../../../../src/engine/scan/columns/column-schemas.js';
+import { RowSchemas, UsedSchema } from '../../../../src/engine/scan/columns/column-schemas.js';
 import { COLUMN_SCHEMAS_MAX } from '../../../../src/engine/scan/columns/limits.js';
 import { encodeHeaders } from '../../../../src/engine/segment/header-encode.js';
 import { ColumnStage, replyOf, type StageSchemas } from '../../../support/scan/column-stage.js';
@@ -141,7 +141,7 @@ it('asks the registry only for the schemas of the records that a scan reaches', 
 it('keeps no value that it cannot tie to one listed schema', () => {
   const schemas = new RowSchemas({ hashOf: (name) => (name === 0 ? undefined : `hash of ${name}`) });
   const codeAfter = (...names: number[]) => {
-    const lookup = new SchemaLookup();
+    const lookup = new UsedSchema();
     for (const name of names) lookup.note(name, undefined);
     return schemas.codeOf(lookup);
   };
