@@ -481,6 +481,13 @@ describe('the files', () => {
         why: 'the kernel allocates nothing: no objects, no growth',
       },
       {
+        pattern: /^\s*[\w#.!]+\.[\w#]+ = (async )?\(.*\)(: \w+)? =>/m,
+        where: source.filter(({ path }) =>
+          /^src\/(engine\/scan\/(scan-loop|slice-)|server\/http\/trace|views\/tasks\/fetch)/.test(path),
+        ),
+        why: 'V8 puts a function that is written as `a.b = () => …` in the old generation, and so keeps its whole request',
+      },
+      {
         pattern: /\b(performance|Date)\.now\b/,
         where: product.filter(({ path }) => path !== 'src/core/clock.ts' && !path.startsWith('src/console/')),
         why: 'the clocks are in core/clock.ts',

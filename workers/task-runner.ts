@@ -94,8 +94,11 @@ export function newTaskRunner(
 
 function replyTo(task: WorkerTask, runner: SliceRunner, batches: BatchRunner, stores: Stores): WorkerReply<unknown> {
   switch (task.kind) {
-    case 'slice':
-      return runner.run(task);
+    case 'slice': {
+      const reply = runner.run(task);
+      if ('ok' in reply && reply.ok.done) runner.compiler.forget(task.scanKey);
+      return reply;
+    }
     case 'batches':
       return { ok: batches.run(task) };
     case 'joins':

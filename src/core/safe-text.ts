@@ -29,6 +29,7 @@ const SECRETS = new RegExp(String.raw`(${USER})(?:${PASSWORD})|(${OPTION})[^\s&"
 
 /** Writes unsafe characters as `\u` escapes, except for those in `kept`. */
 export function escaped(text: string, kept = ''): string {
+  if (text.search(UNSAFE) < 0) return text;
   return text.replace(UNSAFE, (character) => (kept.includes(character) ? character : escapeOf(character)));
 }
 
@@ -43,7 +44,8 @@ export function masked(text: string): string {
 
 /** Escapes and masks compact JSON. Each string is masked on its own, so that no match can span two. */
 export function safeJson(json: string): string {
-  return escaped(json.replace(/"[^"\\]*(?:\\.[^"\\]*)*"/g, masked), '\n');
+  // PERF: most lines have no secret, and one search costs less than one for each string.
+  return escaped(json.search(SECRETS) < 0 ? json : json.replace(/"[^"\\]*(?:\\.[^"\\]*)*"/g, masked), '\n');
 }
 
 /**

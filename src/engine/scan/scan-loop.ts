@@ -68,12 +68,13 @@ export class ScanLoop {
   private chunk: LogChunk | undefined;
   /** How many stored bytes the filters' budgets still allow. Infinity until a chunk has been read. */
   private nextChunkBytesMax = Infinity;
+  private readonly findOpenSource: Slice['findOpenSource'] = (index) => (index === this.segment ? this.source : null);
 
   constructor(slice: Slice, activeFilters: ActiveFilters) {
     const state = slice.state.cursor;
     this.slice = slice;
     this.activeFilters = activeFilters;
-    slice.findOpenSource = (segment) => (segment === this.segment ? this.source : null);
+    slice.findOpenSource = this.findOpenSource;
     this.isInChunks = isInChunks(slice.spec);
     this.chunk = slice.task.chunk;
     this.opened = state.opened;

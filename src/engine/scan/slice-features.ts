@@ -138,8 +138,8 @@ function wrapForSearch(slice: Slice): SliceHooks | undefined {
   const { work: workBefore = 0 } = state;
   const program = (slice.program = new SearchProgram(slice.evaluator, spec.search, slice.frameFormat));
   slice.entries = slice.entries.map((entry) => program.entry(entry));
-  controlOptions.workMax = (spec.search.workMax ?? Infinity) - workBefore;
-  controlOptions.isInBatch = () => cursor.isInBatch;
+  const workMax = (spec.search.workMax ?? Infinity) - workBefore;
+  Object.assign(controlOptions, { workMax, isInBatch: () => cursor.isInBatch });
   return {
     afterRecords(filters) {
       if (slice.control.isOverworked && filters.someHasExamined) filters.stopAll(WORK_LIMIT_STOP);
@@ -164,12 +164,13 @@ function addWarningsAndHints(slice: Slice, { sampler, warnings }: FeatureWorker)
   const pageHints: FilterHints | undefined =
     sampled && (search || beginHints) ? new Map() : (sampled ?? slice.state.hints);
   const sampledForHints = new Map<number, number>();
-  slice.pageHints = pageHints;
-  slice.warningsOf = (filter) => {
+  const warningsOf: Slice['warningsOf'] = (filter) => {
     const hint = dropVoidHints(pageHints, table)?.get(filter)?.[0];
     if (hint !== undefined) sampledForHints.set(filter, hint.records);
     return warnings.ofPage(scan, filter, pageHints);
   };
+  slice.pageHints = pageHints;
+  slice.warningsOf = warningsOf;
   return {
     addToReply(reply) {
       for (const [filter, [hint]] of dropVoidHints(beginHints, table) ?? []) sampledForHints.set(filter, hint!.records);

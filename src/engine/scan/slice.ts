@@ -186,8 +186,9 @@ export class SliceRunner {
   /** Sets up the features, runs the loop over the records, and builds the reply. */
   private runSlice(slice: Slice, startedAtMs: number, explainer: SliceExplainer | undefined): SliceReply {
     const { controlOptions, table, pages, counters } = slice;
+    const mayGoOn = (isInTime: boolean): boolean => this.mayExtendSlice(slice, filters, isInTime);
     controlOptions.recordsBetweenChecks = this.deps.recordsBetweenChecks;
-    controlOptions.mayGoOn = (isInTime) => this.mayExtendSlice(slice, filters, isInTime);
+    controlOptions.mayGoOn = mayGoOn;
     controlOptions.isCutShort = hasLongSlices(slice.spec) ? this.deps.isUrgentlyAwaited : undefined;
     const hooks = SLICE_FEATURES.map((setUp) => setUp(slice, this, explainer));
     slice.start();

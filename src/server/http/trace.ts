@@ -103,11 +103,16 @@ export class RequestTrace implements OpenRequest {
   bodyBudget: BodyBudget | undefined;
 
   /** Throws `forbidden` unless the caller has the permission right now. Call it again before every slice. */
-  readonly permit: PermissionCheck;
+  readonly permit: PermissionCheck = (actions, resource) => {
+    if (this.caller !== undefined) permit(this.callerNow(), this.deps.wallClock.unixMs(), actions, resource);
+  };
 
   /** True if errors may suggest similar topic names. With authentication, that would leak other people's topics. */
   readonly mayList = (): boolean => this.caller === undefined;
-  readonly baseOfView: NonNullable<RequestContext['baseOfView']>;
+  readonly baseOfView: NonNullable<RequestContext['baseOfView']> = async (topicId) => {
+    const view = (await this.deps.kafka?.topics())?.viewWithId(topicId);
+    return view && (maySeeView(this.caller, view) ? view.topic : null);
+  };
 
   /** The broker name of the proxy's cluster (`kafka.stream`), unless a `[brokers]` entry has that name. */
   readonly proxyBroker: string | undefined;
@@ -127,24 +132,16 @@ export class RequestTrace implements OpenRequest {
     deps: TraceDeps,
     path: PathNames = {},
   ) {
-    const { clock, wallClock, metrics, log, config, audit, kafka } = deps;
+    const { clock, metrics, log, config, audit, kafka } = deps;
     const { label: route, isPolled } = declared;
     this.audit = new RequestAudit({ audit, kafka, route: declared, request: reply.req, path });
     this.deps = deps;
     const stream = config.kafka?.stream;
     this.proxyBroker = stream === undefined || Object.hasOwn(config.brokers, stream) ? undefined : stream;
-    this.baseOfView = async (topicId) => {
-      const view = (await kafka?.topics())?.viewWithId(topicId);
-      return view && (maySeeView(this.caller, view) ? view.topic : null);
-    };
     this.route = route;
     this.reply = reply;
     reply.setHeader('x-request-id', this.requestId);
     this.arrivedAtMs = clock.nowMs();
-    this.permit = (actions, resource) => {
-      if (this.caller === undefined) return;
-      permit(this.callerNow(), wallClock.unixMs(), actions, resource);
-    };
     const disconnected = new AbortController();
     this.disconnected = disconnected.signal;
     const { socket } = reply.req;

@@ -8,6 +8,7 @@ import { shown } from '../../terminal-text.js';
 
 const ESCAPES: Readonly<Record<string, string>> = { '\t': '\\t', '\n': '\\n', '\r': '\\r', '\\': '\\\\' };
 const MISSING = '(missing)';
+const LIKE_JSON = /^(?:["[{]|(?:-?\d[\d.eE+-]*|true|false|null)$)/;
 
 /** The heap that COMMAND_TALLY needs when it is full and sorted. It is Node's default with 16 GiB of memory or more. */
 const FULL_HEAP_BYTES = 4 * 2 ** 30;
@@ -32,9 +33,13 @@ export class Tally extends RowTally {
       return { count, startMs, row, label: '' };
     });
     tallied.length = 0;
-    const columns = rows[0]?.row.map((_, at) => new Set(rows.map(({ row }) => row[at]))) ?? [];
+    // PERF: few columns have a string that looks like JSON, so most need no set of their values.
+    const columns: Set<string | undefined>[] = [];
+    const isInColumn = (text: string, at: number): boolean =>
+      LIKE_JSON.test(text) && (columns[at] ??= new Set(rows.map(({ row }) => row[at]))).has(text);
+    const labelAt = (json: string | undefined, at: number): string => labelOf(json, at, isInColumn);
     // PERF: V8 compares copies several times as fast as substrings.
-    for (const one of rows) one.label = copyText(one.row.map((json, at) => labelOf(json, columns[at]!)).join('\t'));
+    for (const one of rows) one.label = copyText(one.row.map(labelAt).join('\t'));
     return rows.sort((a, b) => byTimeAndCount(a, b) || (a.label < b.label ? -1 : 1));
   }
 }
@@ -46,9 +51,9 @@ function timeJson(timeMs: number | undefined, hasFraction: boolean): string | un
 }
 
 /** A string is quoted only if it would look like another value in its column, such as "7" and 7. */
-function labelOf(json: string | undefined, column: ReadonlySet<string | undefined>): string {
+function labelOf(json: string | undefined, at: number, isInColumn: (text: string, at: number) => boolean): string {
   if (json === undefined) return MISSING;
   const text = json[0] === '"' ? stringOf(json) : undefined;
-  const isClear = text !== undefined && text !== MISSING && !column.has(text);
-  return shown(isClear ? text.replaceAll(/[\t\n\r\\]/g, (mark) => ESCAPES[mark]!) : json);
+  if (text === undefined || text === MISSING || isInColumn(text, at)) return shown(json);
+  return shown(json.includes('\\') ? text.replaceAll(/[\t\n\r\\]/g, (mark) => ESCAPES[mark]!) : text);
 }

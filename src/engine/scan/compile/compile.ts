@@ -229,6 +229,11 @@ export class ScanCompiler {
     return scan;
   }
 
+  /** Call it when a scan has ended. PERF: a cached spec would survive garbage collections, at a tenth of a small scan's cost. */
+  forget(scanKey: string): void {
+    this.scans.delete(scanKey);
+  }
+
   /** Like {@link compiled}, for the filters of a Kafka Fetch, which need no source, pages or continuation tokens. */
   compiledFilters(key: string, specBytes: SharedArrayBuffer): CompiledFilterSet {
     return this.prepareFilters(key, specBytes, never)!;

@@ -17,7 +17,7 @@ function valueText(json: string = ''): string {
 }
 
 export function rowOfText(text: string): Row {
-  return text.split(BETWEEN).map((json) => json || undefined);
+  return (text.includes(BETWEEN) ? text.split(BETWEEN) : [text]).map((json) => json || undefined);
 }
 
 export function hasNoValue(text: string): boolean {
@@ -38,5 +38,5 @@ export function valuesMember(names: readonly string[], row: Row, isText: boolean
 
 /** Copies a string before it is stored. In V8, a substring would keep the whole record's text in memory. */
 export function copyText(text: string): string {
-  return Buffer.from(text).toString();
+  return [text.slice(0, 1), text.slice(1)].join('');
 }

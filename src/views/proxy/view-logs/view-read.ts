@@ -287,8 +287,9 @@ export class ViewRead implements PositionFetch {
           timer = setTimeout(() => this.#queue.add(end, false), owedMsMax);
       };
       let timer = setTimeout(onLate, Math.max(endsAtMs - clock.nowMs(), 0));
-      this.#resume = () => void ((this.isDue || (isLate && !this.#isOwed)) && this.#queue.add(end, this.isDue));
-      this.#resume();
+      const resume = (): void => void ((this.isDue || (isLate && !this.#isOwed)) && this.#queue.add(end, this.isDue));
+      this.#resume = resume;
+      resume();
     });
   }
 

@@ -79,8 +79,8 @@ class RunningTask implements TaskContext {
   filtersBefore = 0;
   readonly #runner: SliceRunner;
   readonly #startedAtMs: number;
+  readonly #sliceMs: number;
   readonly #cpuMsBefore: number;
-  readonly #isCompilingOver: () => boolean;
   #workMsMax: number;
   #overdueAtMs: number;
 
@@ -97,7 +97,7 @@ class RunningTask implements TaskContext {
     this.spentMs = new Float32Array(jobs.reduce((sum, { filters }) => sum + filters.length, 0));
     this.#runner = runner;
     this.#startedAtMs = clock.nowMs();
-    this.#isCompilingOver = () => isCompilingOver(runner.deps, this.#startedAtMs, bounds.timeMaxMs);
+    this.#sliceMs = bounds.timeMaxMs;
     this.#cpuMsBefore = cpuMs?.() ?? 0;
     this.#workMsMax = 2 * bounds.timeMaxMs;
     this.#overdueAtMs = this.#startedAtMs + this.#workMsMax;
@@ -109,7 +109,8 @@ class RunningTask implements TaskContext {
     const startMs = this.clock.nowMs();
     try {
       compiler.schemaCache.learn(job.answers);
-      const filters = compiler.prepareFilters(job.scanKey, job.spec, this.#isCompilingOver);
+      const isSliceOver = (): boolean => isCompilingOver(deps, this.#startedAtMs, this.#sliceMs);
+      const filters = compiler.prepareFilters(job.scanKey, job.spec, isSliceOver);
       if (filters === undefined) return undefined;
       const pass = new FetchPass(job, compiler, filters, cursor, this);
       pass.run();
