@@ -6,10 +6,8 @@ import { copyBytes } from '../../core/copy-bytes.js';
 /** Shorter spans are copied byte by byte: a call of `Buffer.copy` costs more. */
 const CALL_BYTES_MIN = 64;
 
-/**
- * `copyToPage` copies shorter spans with `Buffer.copy`, which needs no view: 60 ns instead of 170 for 100 bytes.
- */
-const FILL_BYTES_MIN = 256;
+/** `Buffer.copy` is quicker to call than `copyBytes`, but slower for each byte if both sides are in shared memory. */
+const FILL_BYTES_MIN = 1024;
 
 /** Copies `from[start, start + length)` to `into[at…]` and returns the end. A negative length copies nothing. */
 export function copyChunk(from: Uint8Array, start: number, length: number, into: Uint8Array, at: number): number {
