@@ -167,11 +167,10 @@ function meantVariant(
   union: string,
   at: string,
 ): { readonly path: string; readonly faults: readonly SchemaFault[] } | undefined {
-  const byVariant = new Map<string, SchemaFault[]>();
-  for (const fault of group) {
-    const path = `${union}/${fault.schemaPath.slice(union.length + 1).split('/')[0]!}`;
-    byVariant.set(path, [...(byVariant.get(path) ?? []), fault]);
-  }
+  const byVariant = Map.groupBy(
+    group,
+    ({ schemaPath }) => `${union}/${schemaPath.slice(union.length + 1).split('/')[0]!}`,
+  );
   for (const [path, faults] of byVariant) {
     const own = faults.filter((fault) => fault.keyword !== 'additionalProperties');
     const isMeant = own.every(

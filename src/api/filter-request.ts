@@ -193,8 +193,7 @@ export interface ExplainNode {
   readonly children?: readonly ExplainNode[];
 }
 
-/** The verdict on one record and the result of every node (docs/contract/laser-filter.md §5). */
-export const ExplanationSchema = Type.Object({
+export const VERDICT_MEMBERS = {
   verdict: words(['rejected', 'selected', 'fault'], 'What a scan would decide for this record.'),
   fault: Type.Optional(
     Type.String({ description: 'Why the record could not be evaluated. Also set if a `reject` policy rejected it.' }),
@@ -202,6 +201,11 @@ export const ExplanationSchema = Type.Object({
   fault_detail: Type.Optional(FaultDetailSchema),
   fault_cause: Type.Optional(FaultCauseSchema),
   ...FAULT_SCHEMA_MEMBERS,
+};
+
+/** The verdict on one record and the result of every node (docs/contract/laser-filter.md §5). */
+export const ExplanationSchema = Type.Object({
+  ...VERDICT_MEMBERS,
   root: Type.Unsafe<ExplainNode>({
     type: 'object',
     description: 'The expression as a tree, with the result of each node. Children have the same shape.',

@@ -8,9 +8,9 @@
 import * as Type from 'typebox';
 import { OFFSET_MAX, SEGMENTS_PER_SCAN_MAX } from '../core/limits/limits.js';
 import { PREVIEW_EXAMINED_MAX, PREVIEW_RECORDS_MAX, PREVIEW_TEXT_BYTES } from '../core/limits/service-limits.js';
-import { ExplanationSchema, SpanSchema } from './filter-request.js';
+import { ExplanationSchema, SpanSchema, VERDICT_MEMBERS } from './filter-request.js';
 import { STOP_NAMES } from '../core/stop-names.js';
-import { FAULT_SCHEMA_MEMBERS, FaultCauseSchema, FaultDetailSchema, LeftOutSchema, PageFaultSchema } from './page.js';
+import { LeftOutSchema, PageFaultSchema } from './page.js';
 import { PagePolicySchema } from './policy.js';
 import { CLOSED, RecordTime, Uint53, uint64Input, words } from './primitives.js';
 import {
@@ -184,13 +184,7 @@ export const PreviewRecordSchema = Type.Object({
   ...ORIGIN_MEMBERS,
   offset: Uint53,
   timestamp: Type.Unsafe<number | bigint>(RecordTime),
-  verdict: words(['rejected', 'selected', 'fault'], 'What a scan would decide for this record.'),
-  fault: Type.Optional(
-    Type.String({ description: 'Why the record could not be evaluated. Also set if a `reject` policy rejected it.' }),
-  ),
-  fault_detail: Type.Optional(FaultDetailSchema),
-  fault_cause: Type.Optional(FaultCauseSchema),
-  ...FAULT_SCHEMA_MEMBERS,
+  ...VERDICT_MEMBERS,
   payload_text: Type.Union([Type.String(), Type.Null()], {
     description: `The first ${PREVIEW_TEXT_BYTES} bytes of the payload, with U+FFFD for invalid UTF-8. Null for a tombstone.`,
   }),

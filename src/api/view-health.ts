@@ -230,7 +230,7 @@ function conditionOf(code: ConditionCode, row: ConditionRow, { detail, group }: 
   return { code, severity, state, label, stops, detail: detail ?? meaning, ...(group !== undefined && { group }) };
 }
 
-function isPaused({ state, revision }: HealthFacts): boolean {
+export function isPaused({ state, revision }: Pick<HealthFacts, 'state' | 'revision'>): boolean {
   return state === 'paused' || revision?.enabled === false;
 }
 

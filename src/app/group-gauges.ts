@@ -38,6 +38,7 @@ import {
   warningsInStatus,
   withResetsToZero,
 } from '../views/http/routes/view-status.js';
+import { resolvedWithin } from '../connectors/remote/resolved-within.js';
 
 /** A healthy broker lists ACLs in milliseconds. A response that comes later is used by the next round. */
 const ACCESS_WAIT_MS = 250;
@@ -50,7 +51,7 @@ export function createCatalogProbe(catalog: Pick<Catalog, 'position'>): () => Pr
       () => true,
       () => false,
     );
-    return (await withinWait(answer)) ?? false;
+    return (await resolvedWithin(answer, SCRAPE_WAIT_MS)) ?? false;
   };
   return () => (open ??= ask().finally(() => (open = undefined)));
 }
@@ -85,7 +86,7 @@ export class GroupGauges implements GaugeRounds {
     const { catalog, isCatalogUp, clock, metrics, kafka } = this.#options;
     if (catalog === undefined) return;
     const measure = async (): Promise<void> => {
-      if (kafka !== undefined) await withinWait(this.#refreshAccess(kafka), ACCESS_WAIT_MS);
+      if (kafka !== undefined) await resolvedWithin(this.#refreshAccess(kafka), ACCESS_WAIT_MS);
       this.#beginIfDue(catalog);
       await this.#waited;
     };
@@ -137,9 +138,9 @@ export class GroupGauges implements GaugeRounds {
   #beginIfDue(catalog: Catalog): void {
     if (this.#options.clock.nowMs() < this.#dueAtMs) return;
     const released = new Promise<void>((release, fail) => {
-      this.#searched = withinWait(this.#round(catalog, release).catch(fail), STATUS_LIST_MS);
+      this.#searched = resolvedWithin(this.#round(catalog, release).catch(fail), STATUS_LIST_MS);
     });
-    this.#waited = withinWait(released);
+    this.#waited = resolvedWithin(released, SCRAPE_WAIT_MS);
   }
 
   /** Returns figures in which everything is `unmeasured`, including views that so far only the Kafka proxy knows. */
@@ -265,11 +266,4 @@ async function* withProgress(
     const known = byTopicAndGroup(await topicNotes.groupsOf(page.map(({ topic_id }) => topic_id)));
     for (const view of page) yield [view, byName.get(view.name), known];
   }
-}
-
-/** Resolves to undefined if the caller can't wait any longer. */
-function withinWait<Result>(result: Promise<Result>, waitMs = SCRAPE_WAIT_MS): Promise<Result | undefined> {
-  let timer: NodeJS.Timeout | undefined;
-  const isLate = new Promise<undefined>((resolve) => (timer = setTimeout(resolve, waitMs, undefined)));
-  return Promise.race([result, isLate]).finally(() => clearTimeout(timer));
 }

@@ -44,7 +44,7 @@ function flagOf({ flag, value, about, default: byDefault }: FilterOption): Optio
   return value.kind === 'word' ? option.choices(value.flagWords ?? value.words) : option;
 }
 
-function collect(text: string, before: readonly string[] = []): readonly string[] {
+export function collect(text: string, before: readonly string[] = []): readonly string[] {
   return [...before, text];
 }
 

@@ -3,7 +3,7 @@
  */
 import { escaped } from '../core/safe-text.js';
 
-export { figure } from '../core/figure.js';
+export { figure, percent } from '../core/figure.js';
 
 export const SCHEMA_FOLDED = "Kafka Connect's schema is folded. To see it, add --json.";
 
@@ -16,14 +16,6 @@ export function shown(text: string): string {
 export function cut(text: string, width: number): string {
   const characters = [...text];
   return characters.length <= width ? text : `${characters.slice(0, width - 1).join('')}…`;
-}
-
-/** Formats a whole percentage. Never rounds to 0% or 100%: 1 of 1,000 is `<1%`. */
-export function percent(part: number, whole: number): string {
-  if (part === 0 || whole === 0) return '0%';
-  const rounded = Math.round((100 * part) / whole);
-  if (rounded === 0) return '<1%';
-  return rounded === 100 && part < whole ? '>99%' : `${rounded}%`;
 }
 
 /** Aligns rows in columns, two spaces apart. `leftColumns` are aligned left, the others right. */

@@ -2,6 +2,7 @@
 import { userInfo } from 'node:os';
 import { isAbsolute, join } from 'node:path';
 import type { Variables } from '../config/given.js';
+import { unlessThrown } from '../core/unless-thrown.js';
 
 /**
  * Winnow's folder in `XDG_CONFIG_HOME`, else in `APPDATA` on Windows, else in `~/.config`. It may not exist. A variable
@@ -10,14 +11,6 @@ import type { Variables } from '../config/given.js';
 export function userFolder(env: Variables): string {
   const absolute = (name: string): string | undefined => (isAbsolute(env[name] ?? '') ? env[name] : undefined);
   const chosen = absolute('XDG_CONFIG_HOME') ?? (process.platform === 'win32' ? absolute('APPDATA') : undefined);
-  return join(chosen ?? join(absolute('HOME') ?? accountHome(), '.config'), 'winnow');
-}
-
-/** A container may run under a user id that has no account. */
-function accountHome(): string {
-  try {
-    return userInfo().homedir || '/';
-  } catch {
-    return '/';
-  }
+  const home = (): string => absolute('HOME') ?? (unlessThrown(() => userInfo().homedir) || '/');
+  return join(chosen ?? join(home(), '.config'), 'winnow');
 }

@@ -8,6 +8,7 @@
 import { masked } from '../core/safe-text.js';
 import { ERROR_CATALOGUE } from '../core/error-codes.js';
 import type { TlsAdvice } from '../core/tls/diagnosis.js';
+import { tryParseJson } from '../core/json/is-json.js';
 import type { LeftOut } from '../api/page.js';
 import type { ProblemDocument } from '../api/problem.js';
 import { RECORDS_TYPE } from '../api/record-types.js';
@@ -435,12 +436,7 @@ function parseErrorResponse(response: Response, text: string): WinnowError {
 }
 
 function problemIn(text: string): ProblemDocument | undefined {
-  let value: unknown;
-  try {
-    value = JSON.parse(text);
-  } catch {
-    return undefined;
-  }
+  const value = tryParseJson(text);
   const isProblem =
     typeof value === 'object' &&
     value !== null &&

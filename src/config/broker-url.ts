@@ -16,8 +16,9 @@ import { isAbsolute } from 'node:path';
 import type { Destination } from '../core/destination.js';
 import { BYTE_RATE_MIN } from '../core/limits/catalog-limits.js';
 import { isLoopback } from '../core/loopback.js';
+import { unlessThrown } from '../core/unless-thrown.js';
 import { readRegion, REGION_RULE, regionOfMskHost } from './aws-region.js';
-import { absolutePath, readSize, type SettingFault } from './setting.js';
+import { absolutePath, readSize, type SettingFault, INVALID_ESCAPE } from './setting.js';
 import { TLS_USES, type TlsSettings } from './tls-settings.js';
 
 export const SASL_MECHANISMS = ['plain', 'scram-sha-256', 'scram-sha-512', 'oauthbearer', 'aws-iam'] as const;
@@ -339,13 +340,8 @@ export function readTokenSource(
 export function readUser(userInfo: string): { user: string; password: string } | SettingFault {
   const colon = userInfo.indexOf(':');
   if (colon < 1) return { fault: 'expected USER:PASSWORD before the @' };
-  try {
-    const [user, password] = [userInfo.slice(0, colon), userInfo.slice(colon + 1)].map(decodeURIComponent);
-    return { user: user!, password: password! };
-  } catch {
-    // Don't pass the error on, because it could reveal the password.
-    return { fault: 'the user or password contains an invalid % escape: write a literal % as %25' };
-  }
+  const parts = unlessThrown(() => [userInfo.slice(0, colon), userInfo.slice(colon + 1)].map(decodeURIComponent));
+  return parts ? { user: parts[0]!, password: parts[1]! } : { fault: INVALID_ESCAPE };
 }
 
 /** Returns the URL with the files that it names relative to `folder` made absolute. */

@@ -4,6 +4,7 @@
  */
 import { readFileSync } from 'node:fs';
 import { posix } from 'node:path';
+import { unlessThrown } from '../core/unless-thrown.js';
 
 const MOUNT = '/sys/fs/cgroup';
 
@@ -36,9 +37,5 @@ function withParents(path: string): string[] {
 }
 
 export function readOrEmpty(path: string): string {
-  try {
-    return readFileSync(path, 'utf8');
-  } catch {
-    return '';
-  }
+  return unlessThrown(() => readFileSync(path, 'utf8')) ?? '';
 }

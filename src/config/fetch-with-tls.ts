@@ -47,3 +47,15 @@ export async function fetchWithTls(
   const headers = new Headers(Object.entries(reply.headers).map(([name, value]) => [name, String(value)]));
   return { status: reply.statusCode!, headers, body: reply };
 }
+
+/** Reads a reply's body. Returns undefined as soon as the body has more than `bytesMax` bytes. */
+export async function readText({ body }: HttpReply, bytesMax: number): Promise<string | undefined> {
+  const chunks: Uint8Array[] = [];
+  let bytes = 0;
+  for await (const chunk of body ?? []) {
+    bytes += chunk.length;
+    if (bytes > bytesMax) return undefined;
+    chunks.push(chunk);
+  }
+  return Buffer.concat(chunks).toString();
+}

@@ -15,6 +15,7 @@ import { type Stats, statSync } from 'node:fs';
 import { readFile, stat } from 'node:fs/promises';
 import { WALL_CLOCK } from '../core/clock.js';
 import { refuse } from '../core/error-codes.js';
+import { unlessThrown } from '../core/unless-thrown.js';
 import { type PemFile, renewalFault } from './certificates.js';
 import { plainContent, type ReadFile, readLoginFile } from './tls-files.js';
 import { LOGIN_FILE_BYTES_MAX, type TlsUse } from './tls-settings.js';
@@ -69,7 +70,7 @@ export class FollowedFiles<Value> {
     const read: ReadFile = (owner, path) => {
       const content = this.#piped.get(path) ?? this.#tried.get(path) ?? readLoginFile(owner, path);
       (isSpecial(path) ? this.#piped : this.#tried).set(path, content);
-      this.#inodes.set(path, statsOf(path)?.ino);
+      this.#inodes.set(path, unlessThrown(() => statSync(path))?.ino);
       return content;
     };
     const pemFiles: PemFile[] = (this.pemFiles = []);
@@ -157,15 +158,7 @@ export class FollowedFiles<Value> {
 
 /** True for a pipe, a device or a folder. Reading a pipe could stall the process. */
 function isSpecial(path: string): boolean {
-  return statsOf(path)?.isFile() === false;
-}
-
-function statsOf(path: string): Stats | undefined {
-  try {
-    return statSync(path);
-  } catch {
-    return undefined;
-  }
+  return unlessThrown(() => statSync(path))?.isFile() === false;
 }
 
 /** Returns a text that changes with each write or replacement. Undefined unless the file is regular and not too big. */

@@ -4,6 +4,7 @@
  * can hold any character: an LDAP name has commas and spaces. An environment variable gives the table as JSON.
  */
 import { type Grant, joinGrants } from '../core/access/grant.js';
+import { tryParseJson } from '../core/json/is-json.js';
 import { readWords } from './grant.js';
 import { isFault, type SettingFault, shown } from './setting.js';
 
@@ -33,7 +34,7 @@ export function readGroupGrants(given: unknown, kind: 'group' | 'client' = 'grou
 
 /** Like {@link readGroupGrants}, but always returns a table. Callers that an invalid entry applies to get no rights. */
 export function usableGroupGrants(given: unknown, kind: 'group' | 'client'): { table: GroupGrants; faults: string[] } {
-  const written = typeof given === 'string' ? tableIn(given) : given;
+  const written = typeof given === 'string' ? tryParseJson(given || '{}') : given;
   const table = new Map<string, Grant>();
   if (!isTable(written)) return { table, faults: [TABLE_FORM] };
   const entries = Object.entries(written);
@@ -61,14 +62,6 @@ function isTable(value: unknown): value is object {
 function possibleNames(name: string, value: unknown): string[] {
   const inner = isTable(value) ? Object.entries(value) : [];
   return [name, ...inner.flatMap(([key, one]) => possibleNames(`${name}.${key}`, one))];
-}
-
-function tableIn(text: string): unknown {
-  try {
-    return text === '' ? {} : JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }
 
 function readEntry(value: unknown, kind: string): Grant | SettingFault {

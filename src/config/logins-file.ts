@@ -20,6 +20,7 @@ import type { SecureContextOptions } from 'node:tls';
 import { parse, TomlError } from 'smol-toml';
 import { Refusal, refuse } from '../core/error-codes.js';
 import { savedText } from '../core/saved-text.js';
+import { unlessThrown } from '../core/unless-thrown.js';
 import type { BrokerSettings, PasswordLogin } from './broker-url.js';
 import { followedTls } from './followed-tls.js';
 import type { KafkaProxySettings } from './kafka-proxy-settings.js';
@@ -207,13 +208,9 @@ function readSasl(owner: string, { sasl, user, password, password_file }: Entry,
 }
 
 function readPassword(owner: string, path: string, read: ReadFile): string {
-  let content: Buffer;
-  try {
-    content = read(owner, path);
-  } catch {
-    // Don't quote the path: the operator may have put the password itself into `password_file`.
-    return fail(owner, "its password_file can't be read. Check the path and the file's mode.");
-  }
+  const content = unlessThrown(() => read(owner, path));
+  // Don't quote the path: the operator may have put the password itself into `password_file`.
+  if (content === undefined) return fail(owner, "its password_file can't be read. Check the path and the file's mode.");
   const text = savedText(content);
   if (typeof text !== 'string') return fail(owner, `the file ${path} ${text.fault}.`);
   return text.trim() === '' ? fail(owner, `the file ${path} is empty.`) : text.replace(/(?<![\r\n])[\r\n]+$/, '');

@@ -16,6 +16,7 @@ import { isIP, isIPv6, type Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { urlToHttpOptions } from 'node:url';
 import { HTTPS_ADVICE, NO_TUNNEL, tlsTrouble } from '../core/tls/diagnosis.js';
+import { unlessThrown } from '../core/unless-thrown.js';
 import { proxyFor } from './proxy-variables.js';
 
 /**
@@ -148,11 +149,7 @@ async function openTunnel(path: string, proxy: string, signal: AbortSignal): Pro
 
 /** Returns no parts for an invalid URL, because the parser's error repeats the password. */
 function partsOf(proxy: string): RequestOptions {
-  try {
-    return urlToHttpOptions(new URL(proxy.includes('://') ? proxy : `http://${proxy}`));
-  } catch {
-    return {};
-  }
+  return unlessThrown(() => urlToHttpOptions(new URL(proxy.includes('://') ? proxy : `http://${proxy}`))) ?? {};
 }
 
 function codeOf({ code = 'network error' }: NodeJS.ErrnoException): string {

@@ -7,6 +7,7 @@
  * Invariant: messages never repeat the URL, which may contain a password.
  */
 import { isLoopback } from '../core/loopback.js';
+import { unlessThrown } from '../core/unless-thrown.js';
 import {
   type BrokerSettings,
   readOptions,
@@ -18,6 +19,7 @@ import { type GlueSettings, readGlueUrl } from './glue-url.js';
 import { readSecretFile } from './secret-file.js';
 import type { SettingFault } from './setting.js';
 import { TLS_USES } from './tls-settings.js';
+import { INVALID_ESCAPE } from './setting.js';
 
 export interface RegistrySettings {
   /** Without credentials, options and a slash at the end. */
@@ -110,11 +112,8 @@ function readCredentials(address: URL, options: URLSearchParams): Credentials | 
   const { username, password } = address;
   if (username === '' && password === '') return token ? { authorization: `Bearer ${token}` } : {};
   if (token) return { fault: 'give either USER:PASSWORD or a token, but not both' };
-  try {
-    return { authorization: `Basic ${Buffer.from(decodeURIComponent(`${username}:${password}`)).toString('base64')}` };
-  } catch {
-    return { fault: 'the user or password contains an invalid % escape: write a literal % as %25' };
-  }
+  const login = unlessThrown(() => decodeURIComponent(`${username}:${password}`));
+  return login ? { authorization: `Basic ${Buffer.from(login).toString('base64')}` } : { fault: INVALID_ESCAPE };
 }
 
 function readOauth(

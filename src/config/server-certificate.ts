@@ -5,6 +5,7 @@
 import { X509Certificate } from 'node:crypto';
 import { rootCertificates } from 'node:tls';
 import type { TlsOptions } from '../core/tls/options.js';
+import { unlessThrown } from '../core/unless-thrown.js';
 import { type PemFile, shownSubject } from './certificates.js';
 import { type ReadFile, readTlsFiles } from './tls-files.js';
 import type { ServerTls } from './tls-settings.js';
@@ -82,11 +83,7 @@ function lacksIntermediate(own: X509Certificate, sent: readonly X509Certificate[
 }
 
 function rsaBitsOf(certificate: X509Certificate): number | undefined {
-  try {
-    const { asymmetricKeyType, asymmetricKeyDetails } = certificate.publicKey;
-    return asymmetricKeyType?.startsWith('rsa') ? asymmetricKeyDetails?.modulusLength : undefined;
-  } catch {
-    // This Node doesn't know the key's algorithm, so it isn't RSA.
-    return undefined;
-  }
+  // If Node doesn't know the key's algorithm, it isn't RSA.
+  const key = unlessThrown(() => certificate.publicKey);
+  return key?.asymmetricKeyType?.startsWith('rsa') ? key.asymmetricKeyDetails?.modulusLength : undefined;
 }

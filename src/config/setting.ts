@@ -177,6 +177,9 @@ export function itemsOf(given: unknown): unknown {
   return given === '' ? [] : given.split(',').map((item) => item.trim());
 }
 
+/** The decoder's own message isn't passed on, because it could reveal the password. */
+export const INVALID_ESCAPE = 'the user or password contains an invalid % escape: write a literal % as %25';
+
 export function isFault(value: unknown): value is SettingFault {
   return typeof value === 'object' && value !== null && 'fault' in value;
 }

@@ -10,6 +10,7 @@
  */
 import { isAbsolute } from 'node:path';
 import { STORE_LAYOUTS, type StoreRoot } from '../core/store-root.js';
+import { unlessThrown } from '../core/unless-thrown.js';
 import { absolutePath, type SettingFault, shown } from './setting.js';
 
 const STORE_ROOT_FORM =
@@ -43,11 +44,6 @@ function parseStoreRoot(value: unknown): StoreRoot | undefined {
 
 /** Decodes a percent-encoded stream name. Accepts only names that are valid in a request. */
 function readStreamName(text: string): string | undefined {
-  try {
-    const name = decodeURIComponent(text);
-    return Buffer.byteLength(name) > 255 || /^\.\.?$|[/\\\0]/.test(name) ? undefined : name;
-  } catch {
-    // Invalid percent-encoding.
-    return undefined;
-  }
+  const name = unlessThrown(() => decodeURIComponent(text));
+  return name === undefined || Buffer.byteLength(name) > 255 || /^\.\.?$|[/\\\0]/.test(name) ? undefined : name;
 }

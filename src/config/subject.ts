@@ -13,6 +13,7 @@
  */
 import { isAscii, isUtf8 } from 'node:buffer';
 import type { X509Certificate } from 'node:crypto';
+import { unlessThrown } from '../core/unless-thrown.js';
 
 interface Element {
   readonly tag: number;
@@ -75,12 +76,7 @@ function nameText(name: Element | undefined): string {
 }
 
 function unlessBroken<T>(read: () => T): T | undefined {
-  try {
-    return read();
-  } catch (thrown) {
-    if (thrown instanceof RangeError) return undefined;
-    throw thrown;
-  }
+  return unlessThrown(read, RangeError);
 }
 
 /**

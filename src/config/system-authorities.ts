@@ -2,6 +2,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { isCertificate, pemBlocks } from './pem.js';
+import { unlessThrown } from '../core/unless-thrown.js';
 
 /** The paths of the CA bundle on Debian and Alpine, Red Hat, SUSE, Homebrew (twice), and macOS itself. */
 const BUNDLES = [
@@ -19,25 +20,14 @@ export function systemAuthorities(): string[] {
   const inFolders = SSL_CERT_DIR.split(delimiter).flatMap((folder) => hashedFilesIn(folder) ?? []);
   const files = [SSL_CERT_FILE ?? BUNDLES.find(existsSync), NODE_EXTRA_CA_CERTS, ...inFolders];
   const ofNode = process.getBuiltinModule('node:tls').getCACertificates();
-  const blocks = [...ofNode, ...files.map((file) => textOf(file))].flatMap(pemBlocks).filter(isCertificate);
+  // OpenSSL also goes on without a default file that it can't read.
+  const texts = files.map((file = '') => unlessThrown(() => readFileSync(file, 'latin1')) ?? '');
+  const blocks = [...ofNode, ...texts].flatMap(pemBlocks).filter(isCertificate);
   return [...new Set(blocks.map(({ text }) => text))];
 }
 
 /** In a folder, OpenSSL sees only the names that `openssl rehash` gives. Undefined if `path` can't be listed. */
 export function hashedFilesIn(path: string): string[] | undefined {
-  try {
-    const names = readdirSync(path).filter((name) => /^[\da-f]{8}\.\d+$/.test(name));
-    return names.map((name) => join(path, name)).filter(existsSync);
-  } catch {
-    return undefined;
-  }
-}
-
-function textOf(path = ''): string {
-  try {
-    return readFileSync(path, 'latin1');
-  } catch {
-    // OpenSSL also goes on without a default file that it can't read.
-    return '';
-  }
+  const names = unlessThrown(() => readdirSync(path))?.filter((name) => /^[\da-f]{8}\.\d+$/.test(name));
+  return names?.map((name) => join(path, name)).filter(existsSync);
 }

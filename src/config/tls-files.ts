@@ -8,6 +8,7 @@ import { refuse } from '../core/error-codes.js';
 import { savedText } from '../core/saved-text.js';
 import { shellWord } from '../core/shell-word.js';
 import type { TlsOptions } from '../core/tls/options.js';
+import { unlessThrown } from '../core/unless-thrown.js';
 import { type PemFile, shownSubject } from './certificates.js';
 import { convertToPem } from './client-file/key-stores.js';
 import { formatFault } from './pem-advice.js';
@@ -110,11 +111,7 @@ function blocksFor(use: TlsUse, blocks: readonly PemBlock[]): PemBlock[] {
 }
 
 export function parseBlock(block: PemBlock): X509Certificate | KeyObject | undefined {
-  try {
-    return isCertificate(block) ? new X509Certificate(block.text) : createPrivateKey(block.text);
-  } catch {
-    return undefined;
-  }
+  return unlessThrown(() => (isCertificate(block) ? new X509Certificate(block.text) : createPrivateKey(block.text)));
 }
 
 function pathOf(source: string | KeySource): string {

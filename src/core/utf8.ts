@@ -22,7 +22,7 @@ export function utf8Length(bytes: Uint8Array, p: number, end: number): number {
   return p + 3 < end && isContinuation(bytes[p + 3]!) ? 4 : -3;
 }
 
-function isContinuation(byte: number): boolean {
+export function isContinuation(byte: number): boolean {
   return (byte & 0xc0) === 0x80;
 }
 

@@ -12,7 +12,6 @@
  */
 import { PROCESS_CLOCK } from '../core/clock.js';
 import { type Problem, Refusal, refuse } from '../core/error-codes.js';
-import { abortedBy } from '../server/run/abort.js';
 import { refuseShutdown } from '../server/run/acquire.js';
 import type { RequestContext } from '../server/run/run-request.js';
 import type { Runner } from '../server/run/runner.js';
@@ -40,6 +39,7 @@ import { TopicSet } from './topic-set.js';
 import { Planner, type Task } from './windows/planner.js';
 import type { Window } from './windows/window.js';
 import { WindowScans } from './windows/window-scans.js';
+import { abortedBy } from '../connectors/remote/aborted-by.js';
 
 /**
  * Throws a `Refusal` only before `begin`. After that the last event is `end`, also if `signal` aborts or the runner

@@ -3,6 +3,7 @@ import type { Problem } from '../core/error-codes.js';
 import type { Log } from '../server/run/logs/log.js';
 import type { KeyEncoding } from '../core/record/key-encoding.js';
 import type { Path } from '../core/record/path.js';
+import { shortList } from '../core/short-list.js';
 import type { OfTopic, SearchTotals } from './query.js';
 import type { SearchedLog } from '../server/samples/ranges.js';
 import { noTotals } from './totals.js';
@@ -71,8 +72,7 @@ export class SearchedTopic {
 const NAMED_TOPICS_MAX = 5;
 
 export function namesOf(topics: readonly SearchedTopic[]): string {
-  const names = topics.slice(0, NAMED_TOPICS_MAX).map(({ name }) => name);
-  return names.join(', ') + (topics.length > names.length ? ` and ${topics.length - names.length} more` : '');
+  return shortList(topics, NAMED_TOPICS_MAX, ({ name }) => name);
 }
 
 export function compareTopics(a: SearchedTopic, b: SearchedTopic): number {

@@ -188,8 +188,7 @@ async function show(access: ServiceAccess, name: string, options: ShowArguments)
     return printRevision(access, options, found);
   }
   const filter = await filters.one(id);
-  const revisions: Revision[] = [];
-  for await (const revision of everyRevision(filters, id)) revisions.push(revision);
+  const revisions = await Array.fromAsync(everyRevision(filters, id));
   if (options.json === true) {
     output.out(JSON.stringify({ ...filter, revisions }));
     return EXIT_DONE;

@@ -13,7 +13,7 @@ import type { ViewList, ViewStatus } from '../../api/views.js';
 import { EXIT_TROUBLE } from '../command-output.js';
 import { shown } from '../terminal-text.js';
 import { groupSubject, lagText, statusMembers } from './group-status.js';
-import { allOf, EXIT_DONE, memberLines, serviceCommand, unless, withService } from './service-command.js';
+import { EXIT_DONE, memberLines, serviceCommand, unless, withService } from './service-command.js';
 import type { ServiceAccess, ServiceArguments } from './service-command.js';
 import { readerLines } from './view-status.js';
 
@@ -43,10 +43,10 @@ export async function hintAtViews({ connection, output }: ServiceAccess, group: 
 }
 
 async function find({ winnow, output }: ServiceAccess, name: string, { json }: ServiceArguments): Promise<number> {
-  const listed = await unless(allOf(winnow.views()), 'unsupported', 'forbidden');
+  const listed = await unless(Array.fromAsync(winnow.views()), 'unsupported', 'forbidden');
   // If the views could be listed, tolerate a refusal to list the catalog's groups: Kafka allows group names that the
   // catalog rejects, and an API key may have access to views only.
-  const ofCatalog = allOf(winnow.groups({ group: name }));
+  const ofCatalog = Array.fromAsync(winnow.groups({ group: name }));
   const groups = (await (listed ? unless(ofCatalog, 'invalid_request', 'forbidden') : ofCatalog)) ?? [];
   const all = listed ?? [];
   const views: ViewStatus[] = [];

@@ -9,6 +9,7 @@ import { isOpenLeak, parseDrifts } from '../../views/drift/stored-drift.js';
 import { gainsText } from '../../api/view-gain.js';
 import { type CompareDeps, compareDefinitions } from '../../views/tasks/compare/compare-definitions.js';
 import { planCompare } from '../../views/tasks/plan-compare.js';
+import { isPaused } from '../../api/view-health.js';
 
 /** A view in the backup that is private or hides fields, either in the backup or in the catalog being replaced. */
 interface WiderView {
@@ -55,10 +56,6 @@ function gainText(before: SavedView | undefined, after: SavedView, deps: Compare
 
 function isGuarded({ isPrivate, revision }: SavedView): boolean {
   return isPrivate || hidesFields(revision?.beside ?? {});
-}
-
-function isPaused({ state, revision }: SavedView): boolean {
-  return state === 'paused' || revision?.enabled === false;
 }
 
 function keyOf({ stream, name }: SavedView): string {

@@ -32,16 +32,12 @@ export async function copyAtBroker(
   if (given?.topic === undefined || given.partition !== undefined || settings === undefined || hasStreams(settings))
     refuse('invalid_request', 'Give --base as kafka://HOST:PORT/TOPIC, CLUSTER/TOPIC, or TOPIC with --command-config.');
   const { topic } = given;
-  const cluster = new Cluster(given.broker, settings, ADMIN_ANSWER_MS_MAX);
-  try {
-    const admin = new TopicAdmin(cluster, settings, new AbortController().signal, 'your principal');
-    await checkFit(admin, name, topic, request.group);
-    const reached = (await admin.offsetLookup().fetchCommits(request.group, topic))();
-    const copy = await copyOffsets({ admin, stream: given.broker }, { name, topic, reached }, request);
-    return { ...copy, warnings: [...copy.warnings, ...doubtsOf(copy)] };
-  } finally {
-    await cluster.close();
-  }
+  await using cluster = new Cluster(given.broker, settings, ADMIN_ANSWER_MS_MAX);
+  const admin = new TopicAdmin(cluster, settings, new AbortController().signal, 'your principal');
+  await checkFit(admin, name, topic, request.group);
+  const reached = (await admin.offsetLookup().fetchCommits(request.group, topic))();
+  const copy = await copyOffsets({ admin, stream: given.broker }, { name, topic, reached }, request);
+  return { ...copy, warnings: [...copy.warnings, ...doubtsOf(copy)] };
 }
 
 async function checkFit(admin: TopicAdmin, name: string, topic: string, group: string): Promise<void> {

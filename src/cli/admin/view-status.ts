@@ -4,6 +4,7 @@ import { savedOptionsOf } from '../../core/options/saved-filter.js';
 import { hidesFields, tableFormOf } from '../../core/options/filter-options.js';
 import { deliveryIn } from '../../core/options/view-options.js';
 import { commandText, shellWord } from '../../core/shell-word.js';
+import { shortList } from '../../core/short-list.js';
 import { shownLag } from '../../api/shown-lag.js';
 import { conditionsOf } from '../../api/view-health.js';
 import { TOPIC_ACTIONS } from '../../connectors/kafka/rights-kind.js';
@@ -53,9 +54,7 @@ export function unwatchedNotes(views: readonly Pick<ViewStatus, 'name' | 'drift_
   const reasons = new Set(views.flatMap((view) => view.drift_not_watched ?? []));
   return Array.from(reasons, (reason) => {
     const names = views.filter((view) => view.drift_not_watched === reason).map(({ name }) => name);
-    const shownNames = names.slice(0, UNWATCHED_NAMES_SHOWN);
-    const more = names.length > shownNames.length ? ` and ${names.length - shownNames.length} more` : '';
-    const subject = `${shownNames.join(', ')}${more} ${names.length === 1 ? "isn't" : "aren't"}`;
+    const subject = `${shortList(names, UNWATCHED_NAMES_SHOWN)} ${names.length === 1 ? "isn't" : "aren't"}`;
     return `note: ${subject} watched for schema drift, such as a renamed field. ${reason}`;
   });
 }

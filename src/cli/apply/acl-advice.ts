@@ -1,6 +1,6 @@
 /** What `winnow apply` says about the ACLs of the views that it creates and deletes. It never changes one. */
 import type { ViewStatus } from '../../api/views.js';
-import { allOf, type ServiceAccess, unless } from '../admin/service-command.js';
+import { type ServiceAccess, unless } from '../admin/service-command.js';
 import { aclMembers, grantLines } from '../admin/view-access.js';
 import type { ApplyStep } from './entry.js';
 
@@ -15,7 +15,7 @@ export async function grantsOfNewTenants({ winnow }: ServiceAccess, steps: reado
   const created = steps.filter(({ before, after }) => before === undefined && after!.tenant && after!.private);
   const names = new Set(created.map(({ after }) => after!.names[0]));
   if (names.size === 0) return [];
-  const views = await unless(allOf(winnow.views()));
+  const views = await unless(Array.fromAsync(winnow.views()));
   if (views === undefined) return ['`winnow view show NAME` prints the commands that let a tenant read.', NO_PREFIX];
   const accesses = views.flatMap(({ name, access }) => (names.has(name) && access ? [access] : []));
   const lines = accesses.flatMap(grantLines);

@@ -39,7 +39,7 @@ import {
   filterToSend,
   withCelVersionOf,
 } from './entry.js';
-import { type CurrentEntry, type CurrentCatalog, listOf } from './read-catalog.js';
+import { type CurrentEntry, type CurrentCatalog } from './read-catalog.js';
 
 export interface ApplyAccess extends ServiceAccess {
   /**
@@ -104,7 +104,7 @@ export class Planner {
 
   /** `former` has the views of the tenants that the file no longer lists. */
   async plan(former: ReadonlyMap<string, ApplyEntry>): Promise<Plan> {
-    const dropped = await listOf(everyFilter(this.#access.winnow.filters, { state: 'dropped' }));
+    const dropped = await Array.fromAsync(everyFilter(this.#access.winnow.filters, { state: 'dropped' }));
     const each = async (
       plan: (heading: string, entry: ApplyEntry, held?: CurrentEntry) => Promise<ApplyStep | void> | ApplyStep | void,
     ) => {
@@ -327,7 +327,7 @@ export class Planner {
     if (held === undefined && dropped.some((planSavedFilter) => planSavedFilter.name === name))
       refuse('conflict', 'A dropped filter had this name, so it stays reserved. Choose another name.');
     const needed = [...(this.#needed.get(name)?.values() ?? [])];
-    const revisions = held && needed.length > 0 ? await listOf(everyRevision(filters, held.filter!.id)) : [];
+    const revisions = held && needed.length > 0 ? await Array.fromAsync(everyRevision(filters, held.filter!.id)) : [];
     const keep = (definition: AppliedFilter, filter_id: number, revision: number) =>
       this.#revisions.set(JSON.stringify([name, definition]), { filter_id, revision });
     const missing = needed.filter((definition) => {

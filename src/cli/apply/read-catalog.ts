@@ -57,8 +57,12 @@ async function readOnce(access: ServiceAccess): Promise<CurrentCatalog> {
   const { winnow } = access;
   // List the groups first: that request is refused if the caller may see only a part of the catalog.
   const groups = await everyGroup(access);
-  const views = new Map((await unless(listOf(winnow.views()), 'unsupported'))?.map((view) => [view.name, view]));
-  const filters = new Map((await listOf(everyFilter(winnow.filters, {}))).map((filter) => [filter.id, filter]));
+  const views = new Map(
+    (await unless(Array.fromAsync(winnow.views()), 'unsupported'))?.map((view) => [view.name, view]),
+  );
+  const filters = new Map(
+    (await Array.fromAsync(everyFilter(winnow.filters, {}))).map((filter) => [filter.id, filter]),
+  );
   const owned = new Map([...filters.values()].map((filter) => [ownerOf(filter), filter]));
   const entries = new Map<string, CurrentEntry>();
   const add = (entry: Omit<CurrentEntry, 'filter' | 'isPaused'>, state?: ViewStatus['state']): void => {
@@ -128,12 +132,6 @@ export async function everyGroup({ connection }: ServiceAccess): Promise<GroupFi
     before_id = page.next_before_id;
   } while (before_id !== undefined);
   return groups;
-}
-
-export async function listOf<Item>(items: AsyncIterable<Item>): Promise<Item[]> {
-  const list: Item[] = [];
-  for await (const item of items) list.push(item);
-  return list;
 }
 
 function ownerOf({ owner, owner_view }: FilterObject): string | undefined {

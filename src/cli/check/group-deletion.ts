@@ -3,11 +3,11 @@ import type { Winnow } from '../../client/winnow.js';
 import { runningFinding } from '../../api/running-groups.js';
 import type { Finding } from '../../api/filter-request.js';
 import { note } from '../../api/findings.js';
-import { allOf, unless } from '../admin/service-command.js';
+import { unless } from '../admin/service-command.js';
 
 export async function groupDeletionFindings(winnow: Winnow, names: readonly string[]): Promise<Finding[]> {
   const [stream = '', topic = '', group = ''] = names;
-  const found = await unless(allOf(winnow.groups({ stream, topic, group })));
+  const found = await unless(Array.fromAsync(winnow.groups({ stream, topic, group })));
   if (found === undefined) return [runningFinding([], { detail: "The group's status can't be read." })!];
   const stored = found.filter(({ offsets_in_kafka }) => !offsets_in_kafka);
   const offsets = stored

@@ -1,5 +1,7 @@
 /** Asks the person at a terminal. Scripts are never asked. */
-import { closeSync, openSync } from 'node:fs';
+import { openSync } from 'node:fs';
+import { openDescriptor } from '../../core/open-descriptor.js';
+import { unlessThrown } from '../../core/unless-thrown.js';
 
 const TERMINAL = '/dev/tty';
 
@@ -18,12 +20,8 @@ export function keyboardFor(file?: string): Keyboard | undefined {
 
 /** A process that was started with `setsid` may write to a terminal, and still have none of its own. */
 function hasTerminal(): boolean {
-  try {
-    closeSync(openSync(TERMINAL, 'r'));
-    return true;
-  } catch {
-    return false;
-  }
+  using terminal = unlessThrown(() => openDescriptor(TERMINAL, 'r'));
+  return terminal !== undefined;
 }
 
 /** Asks on standard error. Anything but `y` or `yes` means no, and so does the end of the input. */

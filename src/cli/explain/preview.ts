@@ -9,6 +9,7 @@ import type { Command } from 'commander';
 import { PREVIEW_RECORDS_MAX } from '../../core/limits/service-limits.js';
 import { withFoldedSchema } from '../../core/record/connect-envelope.js';
 import { PREVIEW_HINT } from '../../core/record/fault-advice.js';
+import { unlessThrown } from '../../core/unless-thrown.js';
 import type { PreviewRecord, PreviewReply } from '../../api/preview.js';
 import { type CommandOutput, countOf, EXIT_TROUBLE, guarded, STANDARD_OUTPUT } from '../command-output.js';
 import { explanationLines } from './explanation-text.js';
@@ -159,10 +160,5 @@ function recordLines(record: PreviewRecord): string[] {
 
 /** Returns the payload with Kafka Connect's `schema` member collapsed. Text that isn't JSON is returned unchanged. */
 function payloadText({ payload_text: text }: PreviewRecord): string | null {
-  try {
-    return text && withFoldedSchema(text);
-  } catch (thrown) {
-    if (!(thrown instanceof SyntaxError)) throw thrown;
-    return text;
-  }
+  return text && (unlessThrown(() => withFoldedSchema(text), SyntaxError) ?? text);
 }

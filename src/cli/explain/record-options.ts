@@ -7,6 +7,7 @@ import { refuse } from '../../core/error-codes.js';
 import { isJson } from '../../core/json/is-json.js';
 import { savedText } from '../../core/saved-text.js';
 import { countOf, readWhole, STANDARD_OUTPUT } from '../command-output.js';
+import { collect } from '../option-flags.js';
 
 const HEADER_KINDS = ['string', 'int', 'uint', 'float', 'bool'] as const;
 
@@ -59,10 +60,6 @@ function payloadIn(file: string): Buffer {
     'note: The payload is tested as UTF-8 without its byte order mark. In a log, only the codec auto reads JSON with such a mark, and only in UTF-8.',
   );
   return Buffer.from(text);
-}
-
-function collect(value: string, before: readonly string[]): string[] {
-  return [...before, value];
 }
 
 /** `key=value` or `key:kind=value`. Numbers stay text, so that 64-bit values arrive exactly. */

@@ -15,6 +15,7 @@ import { type Adviser, localAdviser, schemaText } from '../faults.js';
 import { schemaDepsOf, type TopicArgument, topicOption } from '../schemas-option.js';
 import { withDetail } from '../terminal-text.js';
 import { printWarnings, printFilterWarnings } from '../warnings.js';
+import { unlessThrown } from '../../core/unless-thrown.js';
 
 const EXIT_SELECTED = 0;
 const EXIT_REJECTED = 1;
@@ -72,12 +73,7 @@ async function codecOf({ codec, dialect, filter_text: text }: GivenFilter): Prom
   const { optionMembers } = await import('../../engine/scan/plan/plan-options.js');
   const language = DIALECTS.get(dialect ?? DEFAULT_DIALECT);
   if (language === undefined || optionMembers(language).includes('codec')) return codec;
-  try {
-    return JSON.parse(text)?.codec;
-  } catch (thrown) {
-    if (thrown instanceof SyntaxError) return undefined;
-    throw thrown;
-  }
+  return unlessThrown(() => JSON.parse(text)?.codec, SyntaxError);
 }
 
 /** Prints the verdict and its explanation, and returns the exit code. */

@@ -17,6 +17,7 @@ import { refuse } from '../../core/error-codes.js';
 import { FRAME_BYTES_MAX } from '../../core/limits/limits.js';
 import { bufferOf } from '../../core/record/buffer-of.js';
 import { SCHEMA_ID_MAX } from '../../core/record/header-value.js';
+import { unlessThrown } from '../../core/unless-thrown.js';
 import { locateSegments } from '../../engine/scan/plan/query.js';
 import { crc32Of } from '../../engine/segment/checksum.js';
 import { unpackSnappy } from '../../engine/segment/kafka/snappy.js';
@@ -45,11 +46,7 @@ const CODECS = new Map<string, (packed: Buffer) => Uint8Array | undefined>([
 ]);
 
 function inflated(packed: Buffer): Buffer | undefined {
-  try {
-    return inflateRawSync(packed, { maxOutputLength: BLOCK_BYTES_MAX });
-  } catch {
-    return undefined;
-  }
+  return unlessThrown(() => inflateRawSync(packed, { maxOutputLength: BLOCK_BYTES_MAX }));
 }
 
 /** The block ends with the CRC-32 of its unpacked bytes. */

@@ -18,6 +18,7 @@ import { hasStreams, readRemoteUrl, type RemoteSettings, schemeOf } from '../../
 import { absolutePath } from '../../config/setting.js';
 import { refuse } from '../../core/error-codes.js';
 import { onceForEach } from '../../core/once-for-each.js';
+import { unlessThrown } from '../../core/unless-thrown.js';
 import { STANDARD_OUTPUT } from '../command-output.js';
 import type { ClusterArguments } from './cluster-option.js';
 import { type ClusterSettings, leadingName, namedClusters } from './named-clusters.js';
@@ -193,12 +194,7 @@ function namesIn(path: string, withStream: boolean): string[] | undefined {
   const names = path.split('/').slice(1);
   const [partition = '0', ...more] = names.slice(withStream ? 2 : 1);
   if (more.length > 0 || names.includes('') || !/^\d{1,9}$/.test(partition)) return undefined;
-  try {
-    return names.map(decodeURIComponent);
-  } catch {
-    // Invalid percent-encoding.
-    return undefined;
-  }
+  return unlessThrown(() => names.map(decodeURIComponent), URIError);
 }
 
 /** `what` ends the sentence: "orders" for a topic, or "in stream shop". */

@@ -17,12 +17,8 @@ export async function unsealedHints(
 ): Promise<string[]> {
   if (position === undefined || options.unsealed === true) return [];
   const { looksUnfinishedAt, UNSEALED_HINT } = await import('../inspect/segment-report.js');
-  const source = openFile(file);
-  try {
-    return looksUnfinishedAt(source, formatOf(file, source, options.format), position) ? [UNSEALED_HINT] : [];
-  } finally {
-    source.close();
-  }
+  using source = openFile(file);
+  return looksUnfinishedAt(source, formatOf(file, source, options.format), position) ? [UNSEALED_HINT] : [];
 }
 
 /**

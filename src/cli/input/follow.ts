@@ -15,31 +15,27 @@ export async function* followed(
   onRotated?: () => void,
   onWait?: (tail: Buffer) => void,
 ): ByteChunks {
-  const file = await open(path);
-  try {
-    const buffer = Buffer.allocUnsafe(STEP_BYTES);
-    let tail = Buffer.alloc(0);
-    let position = 0;
-    let isLastRound = false;
-    while (!signal.aborted) {
-      const { bytesRead } = await file.read(buffer, 0, buffer.length, position - tail.length);
-      const read = Buffer.from(buffer.subarray(0, bytesRead));
-      if (!read.subarray(0, tail.length).equals(tail)) return onRotated?.();
-      const fresh = read.subarray(tail.length);
-      position += fresh.length;
-      tail = read.subarray(-FOLLOW_TAIL_BYTES);
-      if (fresh.length > 0) yield fresh;
-      else if (isLastRound) return onRotated?.();
-      else {
-        onWait?.(tail);
-        isLastRound = await isReplaced(path, file);
-        await setTimeout(FOLLOW_POLL_MS, undefined, { signal });
-      }
+  await using file = await open(path);
+  const buffer = Buffer.allocUnsafe(STEP_BYTES);
+  let tail = Buffer.alloc(0);
+  let position = 0;
+  let isLastRound = false;
+  while (!signal.aborted) {
+    const { bytesRead } = await file.read(buffer, 0, buffer.length, position - tail.length);
+    const read = Buffer.from(buffer.subarray(0, bytesRead));
+    if (!read.subarray(0, tail.length).equals(tail)) return onRotated?.();
+    const fresh = read.subarray(tail.length);
+    position += fresh.length;
+    tail = read.subarray(-FOLLOW_TAIL_BYTES);
+    if (fresh.length > 0) yield fresh;
+    else if (isLastRound) return onRotated?.();
+    else {
+      onWait?.(tail);
+      isLastRound = await isReplaced(path, file);
+      await setTimeout(FOLLOW_POLL_MS, undefined, { signal });
     }
-    signal.throwIfAborted();
-  } finally {
-    await file.close();
   }
+  signal.throwIfAborted();
 }
 
 /** A writer keeps the old file until it is told to open the new one, so an empty new file doesn't count. */

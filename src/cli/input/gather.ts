@@ -46,7 +46,7 @@ class Arrived {
   }
 
   /** Drops the bytes that were not handed on. Nothing may be added afterwards. */
-  close(): void {
+  [Symbol.dispose](): void {
     this.taken?.[1]();
   }
 }
@@ -56,7 +56,7 @@ class Arrived {
  * To save a copy, the source may write each of its parts to the space that it is offered.
  */
 export async function* inFullChunks(open: (spaceFor: OutputSpace) => ByteChunks): ByteChunks {
-  const arrived = new Arrived();
+  using arrived = new Arrived();
   try {
     for await (let bytes of open((length) => arrived.space(length))) {
       while (bytes.length > 0) {
@@ -68,8 +68,6 @@ export async function* inFullChunks(open: (spaceFor: OutputSpace) => ByteChunks)
   } catch (thrown) {
     yield* arrived.handOn();
     throw thrown;
-  } finally {
-    arrived.close();
   }
 }
 
@@ -115,7 +113,7 @@ export async function* gathered(source: ByteChunks): ByteChunks {
     }
   } finally {
     state.isClosed = true;
-    arrived.close();
+    arrived[Symbol.dispose]();
     wake?.();
   }
   if (failures.length > 0) throw failures[0];

@@ -21,7 +21,7 @@ export async function* gunzip(
   openSteps: typeof openGunzipSteps = openGunzipSteps,
 ): ByteChunks {
   const steps = openSteps();
-  const inflater: Inflater =
+  using inflater: Inflater =
     steps === undefined
       ? new StreamInflater(createGunzip({ chunkSize: STEP_BYTES }))
       : new DirectInflater(steps, { fillsBuffer: true, spaceFor });
@@ -31,21 +31,17 @@ export async function* gunzip(
     if (failure?.code === 'Z_BUF_ERROR') refuse('source_corrupt', 'The gzip data is cut off.');
     if (failure !== undefined) refuse('source_corrupt', `The gzip data is damaged (${failure.message}).`);
   }
-  try {
-    let fed = 0;
-    for await (const bytes of source) {
-      for (let at = 0; at < bytes.length; at += GZIP_STEP_BYTES) {
-        const part = bytes.subarray(at, at + GZIP_STEP_BYTES);
-        if (inflater.bytesRead === fed) yield* step(part);
-        // zlib treats a zero byte after a gzip member as padding, and silently ignores all that follows.
-        const ignored = part.subarray(Math.max(0, inflater.bytesRead - fed));
-        if (ignored.some((byte) => byte !== 0))
-          refuse('source_corrupt', 'The gzip data is damaged (bytes after its end).');
-        fed += part.length;
-      }
+  let fed = 0;
+  for await (const bytes of source) {
+    for (let at = 0; at < bytes.length; at += GZIP_STEP_BYTES) {
+      const part = bytes.subarray(at, at + GZIP_STEP_BYTES);
+      if (inflater.bytesRead === fed) yield* step(part);
+      // zlib treats a zero byte after a gzip member as padding, and silently ignores all that follows.
+      const ignored = part.subarray(Math.max(0, inflater.bytesRead - fed));
+      if (ignored.some((byte) => byte !== 0))
+        refuse('source_corrupt', 'The gzip data is damaged (bytes after its end).');
+      fed += part.length;
     }
-    yield* step();
-  } finally {
-    inflater.close();
   }
+  yield* step();
 }

@@ -12,13 +12,12 @@ import { STEP_BUFFERS } from './buffer-pool.js';
 import type { ByteChunks, OutputSpace } from './bytes.js';
 import { STEP_BYTES } from './limits.js';
 
-export interface Inflater {
+export interface Inflater extends Disposable {
   /** The input that zlib has taken so far. */
   readonly bytesRead: number;
   readonly failure: NodeJS.ErrnoException | undefined;
   /** Yields the output for `bytes`. Without bytes, it ends the input of a gzip stream. */
   step(bytes?: Buffer): Iterable<Buffer> | AsyncIterable<Buffer>;
-  close(): void;
 }
 
 interface DirectOptions {
@@ -59,7 +58,7 @@ export class DirectInflater implements Inflater {
     }
   }
 
-  close(): void {
+  [Symbol.dispose](): void {
     this.steps.close();
     if (this.ownBuffer !== undefined) STEP_BUFFERS.giveBack(this.ownBuffer);
   }
@@ -94,7 +93,7 @@ export class StreamInflater implements Inflater {
     yield* this.output.splice(0);
   }
 
-  close(): void {
+  [Symbol.dispose](): void {
     this.zlib.destroy();
   }
 }

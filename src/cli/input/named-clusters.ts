@@ -14,6 +14,7 @@ import type { RegistrySettings } from '../../config/registry-url.js';
 import type { RemoteSettings } from '../../config/remote-url.js';
 import { asRefusal, refuse } from '../../core/error-codes.js';
 import { onceForEach } from '../../core/once-for-each.js';
+import { unlessThrown } from '../../core/unless-thrown.js';
 import { nearestWord } from '../../engine/filter/dialect/nearest-word.js';
 import { type ConfigArguments, configFileOf } from '../admin/config-options.js';
 import { messageOf, readText, STANDARD_OUTPUT } from '../command-output.js';
@@ -133,10 +134,5 @@ class NamedClusters {
 
 /** A broken link counts too. */
 function isPath(text: string): boolean {
-  try {
-    return lstatSync(text, { throwIfNoEntry: false }) !== undefined;
-  } catch {
-    // A part of the path is a file, or a folder that is closed to this user.
-    return false;
-  }
+  return unlessThrown(() => lstatSync(text, { throwIfNoEntry: false })) !== undefined;
 }

@@ -90,14 +90,9 @@ export function segmentOf(
 }
 
 function readAs(file: string, named: string | undefined): { format: StoredFormatName; partitionId: number } {
-  const source = openFile(file);
-  try {
-    const format = formatOf(file, source, named);
-    // Take the partition from the folder name only for a broker's segment: `exports-2026/orders.log` isn't in 2026.
-    const isInLog =
-      offsetsNamed([basename(file)], 'log').length > 0 && SEGMENT_FORMATS[format].partitionOf === undefined;
-    return { format, partitionId: isInLog ? (partitionIn(dirname(file))?.id ?? 0) : partitionOf(source, format) };
-  } finally {
-    source.close();
-  }
+  using source = openFile(file);
+  const format = formatOf(file, source, named);
+  // Take the partition from the folder name only for a broker's segment: `exports-2026/orders.log` isn't in 2026.
+  const isInLog = offsetsNamed([basename(file)], 'log').length > 0 && SEGMENT_FORMATS[format].partitionOf === undefined;
+  return { format, partitionId: isInLog ? (partitionIn(dirname(file))?.id ?? 0) : partitionOf(source, format) };
 }

@@ -43,12 +43,8 @@ export function partitionOf(source: SegmentSource, format: SegmentFormatName): n
 }
 
 export function headOfFile(file: string): SegmentHead {
-  const source = openFile(file);
-  try {
-    return readSegmentHead(source);
-  } finally {
-    source.close();
-  }
+  using source = openFile(file);
+  return readSegmentHead(source);
 }
 
 /** How many leading bytes identify a compression or an encoding. */

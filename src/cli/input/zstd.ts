@@ -29,29 +29,25 @@ export async function* unzstd(
   openSteps: typeof openUnzstdSteps = openUnzstdSteps,
 ): ByteChunks {
   const steps = openSteps();
-  const inflater: Inflater =
+  using inflater: Inflater =
     steps === undefined
       ? new StreamInflater(createZstdDecompress())
       : new DirectInflater(steps, { fillsBuffer: false, spaceFor });
   const stepBytes = steps === undefined ? STREAM_STEP_BYTES : STEP_BYTES;
   const frames = new FrameEnds();
-  try {
-    let fed = 0;
-    for await (const bytes of source) {
-      for (let at = 0; at < bytes.length;) {
-        const part = frames.take(bytes.subarray(at, at + stepBytes - (at % stepBytes)));
-        yield* inflater.step(part);
-        at += part.length;
-        fed += part.length;
-        const { failure, bytesRead } = inflater;
-        if (failure !== undefined || bytesRead < fed)
-          refuse('source_corrupt', `The zstd data ${ERRORS[failure?.code ?? ''] ?? 'is damaged'}.`);
-      }
+  let fed = 0;
+  for await (const bytes of source) {
+    for (let at = 0; at < bytes.length;) {
+      const part = frames.take(bytes.subarray(at, at + stepBytes - (at % stepBytes)));
+      yield* inflater.step(part);
+      at += part.length;
+      fed += part.length;
+      const { failure, bytesRead } = inflater;
+      if (failure !== undefined || bytesRead < fed)
+        refuse('source_corrupt', `The zstd data ${ERRORS[failure?.code ?? ''] ?? 'is damaged'}.`);
     }
-    if (frames.isInFrame) refuse('source_corrupt', 'The zstd data is cut off.');
-  } finally {
-    inflater.close();
   }
+  if (frames.isInFrame) refuse('source_corrupt', 'The zstd data is cut off.');
 }
 
 /** Finds where frames end, in bytes that arrive in parts. */

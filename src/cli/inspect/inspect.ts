@@ -56,17 +56,13 @@ export function runInspect(file: string, options: InspectArguments, output: Comm
 function reportOf(file: string, options: InspectArguments): SegmentReport {
   const framesListed = countOf(options.frames ?? FRAMES_LISTED, '--frames');
   const baseOffset = countOf(options.baseOffset ?? '0', '--base-offset');
-  const source = openFile(file);
-  try {
-    return inspectSegment(source, new ReadBuffer(), {
-      format: formatOf(file, source, options.format),
-      baseOffset,
-      sealed: options.unsealed !== true,
-      verifyChecksums: options.verify !== false,
-      mayLackChecksums: options.verify === undefined,
-      framesListed,
-    });
-  } finally {
-    source.close();
-  }
+  using source = openFile(file);
+  return inspectSegment(source, new ReadBuffer(), {
+    format: formatOf(file, source, options.format),
+    baseOffset,
+    sealed: options.unsealed !== true,
+    verifyChecksums: options.verify !== false,
+    mayLackChecksums: options.verify === undefined,
+    framesListed,
+  });
 }

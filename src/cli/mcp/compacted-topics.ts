@@ -1,6 +1,7 @@
 /** Warns an assistant when its matches come from a compacted topic, and so may be outdated values of their keys. */
 import type { Winnow } from '../../client/winnow.js';
 import type { LocatedTopic } from './topic-places.js';
+import { shortList } from '../../core/short-list.js';
 
 /** Beyond this many topics, the whole list takes fewer requests than asking about each. */
 const SINGLE_TOPICS_MAX = 20;
@@ -59,6 +60,5 @@ export class CompactedTopics {
 }
 
 function namesOf(topics: readonly LocatedTopic[]): string {
-  const names = topics.slice(0, NAMED_TOPICS_MAX).map(({ topic }) => topic);
-  return names.join(', ') + (topics.length > names.length ? ` and ${topics.length - names.length} more` : '');
+  return shortList(topics, NAMED_TOPICS_MAX, ({ topic }) => topic);
 }

@@ -5,10 +5,10 @@
  */
 import type { Winnow } from '../../client/winnow.js';
 import { refuse } from '../../core/error-codes.js';
+import { unlessThrown } from '../../core/unless-thrown.js';
 import { namesStreams, sourceWord } from '../../api/service-path.js';
 import type { FieldsRequest } from '../../api/browse/fields.js';
 import type { Source, TopicEntry } from '../../api/browse/topics.js';
-import { allOf } from '../admin/service-command.js';
 
 export const LIST_ADVICE = 'To list your topics, run "winnow topics" with the same --address.';
 
@@ -37,7 +37,7 @@ export async function resolveRemotePath(
     const yours = words.length === 0 ? 'You may read none of its sources.' : `Your sources are ${words.join(', ')}.`;
     refuse('not_found', `With --address, name a topic of the service as SOURCE/TOPIC. ${yours}`);
   }
-  const topics = await allOf(winnow.topics(source, { offsets: false }));
+  const topics = await Array.fromAsync(winnow.topics(source, { offsets: false }));
   const hasStreams = namesStreams(source, topics);
   const [stream, topic, partition, ...more] = [...(hasStreams ? [] : [source.name]), ...rest.map(decoded)];
   if (more.length > 0 || rest.includes('') || !/^\d{1,9}$/.test(partition ?? '0'))
@@ -55,9 +55,5 @@ export async function resolveOneTopic(winnow: Winnow, names: readonly string[]):
 }
 
 function decoded(part: string): string {
-  try {
-    return decodeURIComponent(part);
-  } catch {
-    return refuse('invalid_request', 'In a name, write % as %25.');
-  }
+  return unlessThrown(() => decodeURIComponent(part)) ?? refuse('invalid_request', 'In a name, write % as %25.');
 }

@@ -17,6 +17,7 @@ import { PROCESS_CLOCK } from '../../core/clock.js';
 import { type Problem, Refusal } from '../../core/error-codes.js';
 import { OUTAGE_PAUSE_MS } from '../../search/limits.js';
 import { remoteProblem } from './problem.js';
+import { abortedBy } from '../../connectors/remote/aborted-by.js';
 
 const NEW_KEYS = "The service has restarted without continuation.keys, so the search can't go on. Start it again.";
 
@@ -38,17 +39,13 @@ export async function* repliesOf(
   outageMsMax: number,
 ): AsyncGenerator<Reply, void, void> {
   const queue = new PassThrough({ objectMode: true });
-  const leaving = new AbortController();
+  using leaving = abortedBy([]);
   const signal = AbortSignal.any([leaving.signal, options.signal!]);
   fill(queue, winnow, { ...options, signal }, outageMsMax).then(
     () => queue.end(),
     (thrown: Error) => queue.destroy(thrown),
   );
-  try {
-    yield* queue;
-  } finally {
-    leaving.abort();
-  }
+  yield* queue;
 }
 
 async function fill(queue: PassThrough, winnow: Winnow, options: SearchOptions, outageMsMax: number): Promise<void> {

@@ -2,7 +2,6 @@
 import type { Winnow } from '../../client/winnow.js';
 import { refuse } from '../../core/error-codes.js';
 import { sourceWord } from '../../api/service-path.js';
-import { allOf } from '../admin/service-command.js';
 import type { TopicTable } from '../browse/topic-table.js';
 import { resolveRemotePath } from './places.js';
 import { remoteProblem } from './problem.js';
@@ -18,7 +17,7 @@ export async function listRemoteTopics(
   for (const name of argument === undefined ? sources.map((one) => sourceWord(one, sources)) : [argument]) {
     try {
       const { source, hasStreams, stream, topic } = await resolveRemotePath(winnow, sources, name);
-      const entries = await allOf(
+      const entries = await Array.fromAsync(
         winnow.topics(source, { ...(stream && { stream }), ...(topic && { topic }), internal }),
       );
       if (entries.length === 0 && (hasStreams ? stream : topic) !== undefined)

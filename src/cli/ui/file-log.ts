@@ -211,15 +211,11 @@ export class FileLog implements InputReader {
   private takeWholeTail(): boolean {
     const [{ input }, piece] = [this, this.pieces.at(-1)];
     if (input.kind !== 'file' || piece?.isCopy !== false) return false;
-    const source = openFile(input.path);
-    try {
-      const line = Buffer.alloc(Math.max(Math.min(source.length - piece.length, PAYLOAD_BYTES_MAX), 0));
-      source.read(piece.length, line, 0, line.length);
-      piece.tailEnd = isWholeObject(line) ? piece.length + line.length : 0;
-      return piece.tailEnd > 0;
-    } finally {
-      source.close();
-    }
+    using source = openFile(input.path);
+    const line = Buffer.alloc(Math.max(Math.min(source.length - piece.length, PAYLOAD_BYTES_MAX), 0));
+    source.read(piece.length, line, 0, line.length);
+    piece.tailEnd = isWholeObject(line) ? piece.length + line.length : 0;
+    return piece.tailEnd > 0;
   }
 
   private adviseOn(first: Buffer): void {
@@ -299,10 +295,6 @@ export class FileLog implements InputReader {
 }
 
 function identityOf(path: string): string {
-  const source = openFile(path);
-  try {
-    return source.identity;
-  } finally {
-    source.close();
-  }
+  using source = openFile(path);
+  return source.identity;
 }

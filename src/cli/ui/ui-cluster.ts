@@ -54,17 +54,12 @@ export async function visitBroker(
 
 /** Fetches the metadata of the cluster behind the Kafka proxy, and checks that it can have views. */
 export async function visitCluster(name: string, settings: BrokerSettings): Promise<VisitedCluster> {
-  const [cluster, { signal }] = [new Cluster(name, settings), new AbortController()];
+  await using cluster = new Cluster(name, settings);
+  const { signal } = new AbortController();
   const send: SendRequest = (request) =>
     cluster.withRetries(signal, () => cluster.send(undefined, request), RETRY_MS_MAX);
-  try {
-    const outline = await send(CLUSTER_METADATA);
-    const withIds = await cluster
-      .send(undefined, topicsNamed([], METADATA_WITH_IDS))
-      .catch((thrown: unknown) => thrown);
-    const isOld = withIds instanceof BrokerFault && withIds.isFinal;
-    return { ...outline, obstacle: settings.tls?.cert ? LENDS : isOld ? TOO_OLD : undefined };
-  } finally {
-    await cluster.close();
-  }
+  const outline = await send(CLUSTER_METADATA);
+  const withIds = await cluster.send(undefined, topicsNamed([], METADATA_WITH_IDS)).catch((thrown: unknown) => thrown);
+  const isOld = withIds instanceof BrokerFault && withIds.isFinal;
+  return { ...outline, obstacle: settings.tls?.cert ? LENDS : isOld ? TOO_OLD : undefined };
 }

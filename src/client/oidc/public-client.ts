@@ -6,6 +6,8 @@
  */
 import * as oauth from 'oauth4webapi';
 import { WALL_CLOCK } from '../../core/clock.js';
+import { unlessThrown } from '../../core/unless-thrown.js';
+import { tryParseJson } from '../../core/json/is-json.js';
 
 export interface Setup {
   readonly issuer: string;
@@ -63,12 +65,8 @@ function claimedLifeMs(jwt: string): number {
 
 /** The signature isn't checked. A token that is no JWT has no claims. */
 export function claimsOf(jwt: string): Partial<oauth.IDToken> {
-  try {
-    const claims = Uint8Array.fromBase64(jwt.split('.')[1]!, { alphabet: 'base64url' });
-    return JSON.parse(new TextDecoder().decode(claims)) ?? {};
-  } catch {
-    return {};
-  }
+  const claims = unlessThrown(() => Uint8Array.fromBase64(jwt.split('.')[1]!, { alphabet: 'base64url' }));
+  return tryParseJson(new TextDecoder().decode(claims)) ?? {};
 }
 
 /** Some providers give a JWT only for a named resource. Entra ID refuses that parameter, so it isn't sent at first. */

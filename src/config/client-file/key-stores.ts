@@ -6,6 +6,7 @@ import { createPrivateKey, type KeyObject } from 'node:crypto';
 import { statSync } from 'node:fs';
 import { onceForEach } from '../../core/once-for-each.js';
 import { shellWord } from '../../core/shell-word.js';
+import { unlessThrown } from '../../core/unless-thrown.js';
 import { isPrivateKey, pemBlocks } from '../pem.js';
 import { readBounded } from '../read-bounded.js';
 import type { SettingFault } from '../setting.js';
@@ -62,13 +63,8 @@ export function convertToPem(content: Buffer, source: KeySource, use: TlsUse): s
 }
 
 function plainKey(open: () => KeyObject, setting: string, advice = ''): string | SettingFault {
-  try {
-    return open().export({ type: 'pkcs8', format: 'pem' }) as string;
-  } catch {
-    return {
-      fault: `has a key that can't be decrypted. Check ${setting.replace(/ssl\..*/, 'ssl.key.password')}.${advice}`,
-    };
-  }
+  const fault = `has a key that can't be decrypted. Check ${setting.replace(/ssl\..*/, 'ssl.key.password')}.${advice}`;
+  return unlessThrown(() => open().export({ type: 'pkcs8', format: 'pem' }) as string) ?? { fault };
 }
 
 /** Opens a store, with a cache: that takes tenths of a second, and its certificate and key are read separately. */

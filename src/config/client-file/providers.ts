@@ -9,6 +9,7 @@ import { basename, join, resolve, sep } from 'node:path';
 import { readSecretFile } from '../secret-file.js';
 import { type Entries, refuseKey } from './entries.js';
 import { parseProperties } from './formats.js';
+import { unlessThrown } from '../../core/unless-thrown.js';
 
 const REFERENCE = /\$\{([^{}:]*):(?:([^{}:]*):)?([^{}]*)\}/g;
 const [FILE, DIRECTORY, ENV] = ['File', 'Directory', 'EnvVar'].map(
@@ -45,12 +46,9 @@ function fileText(entries: Entries, prefix: string, given: string): string {
 function variable(entries: Entries, prefix: string, name: string): string | undefined {
   const limit = `${prefix}.param.allowlist.pattern`;
   const pattern = entries.text(limit) ?? '.*';
-  let allowed: RegExp;
-  try {
-    allowed = new RegExp(`^(?:${pattern})$`, 'u');
-  } catch {
+  const allowed = unlessThrown(() => new RegExp(`^(?:${pattern})$`, 'u'));
+  if (!allowed)
     return refuseKey(limit, "isn't a regular expression that JavaScript knows. List the names, as in ONE|OTHER");
-  }
   if (!allowed.test(name)) refuseKey(limit, `doesn't allow ${name}`);
   return Object.hasOwn(process.env, name) ? process.env[name] : undefined;
 }

@@ -5,13 +5,15 @@
  * so they repeat neither the address nor a reply.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { fetchWithTls, type HttpReply, type HttpRequest } from '../../config/fetch-with-tls.js';
+import { fetchWithTls, type HttpReply, type HttpRequest, readText } from '../../config/fetch-with-tls.js';
 import { currentTls, followedTls } from '../../config/followed-tls.js';
 import { authorizationNow, type RegistrySettings } from '../../config/registry-url.js';
 import { Refusal, refuse } from '../../core/error-codes.js';
 import { REGISTRY_REPLY_BYTES_MAX } from '../../core/limits/registry-limits.js';
 import { HTTPS_ADVICE, type TlsAdvice, tlsTrouble } from '../../core/tls/diagnosis.js';
+import { tryParseJson } from '../../core/json/is-json.js';
 import type { BearerToken } from '../kafka/client/tokens.js';
+import { abortedBy } from '../remote/aborted-by.js';
 
 /** Retries of one request, and the longest first wait, which then doubles. Confluent's clients have these defaults. */
 const REGISTRY_RETRIES = 3;
@@ -155,13 +157,12 @@ async function send(connection: RegistryConnection, exchange: Exchange): Promise
   if ('failure' in request) return request;
   const tls = await currentTls(connection.tls && followedTls('Schema registry', connection.tls));
   closed.throwIfAborted();
-  const ended = new AbortController();
-  const end = (): void => ended.abort();
-  const timer = setTimeout(end, answerMsMax);
-  closed.addEventListener('abort', end);
+  using ended = abortedBy([closed], answerMsMax);
   try {
     const reply = await fetchWithTls(exchange.url, { ...request, signal: ended.signal }, tls);
-    return exchange.judge(reply, await textOf(reply));
+    const text = await readText(reply, REGISTRY_REPLY_BYTES_MAX);
+    if (text !== undefined) return exchange.judge(reply, text);
+    return refuse('too_large', `A reply of the schema registry has more than ${REGISTRY_REPLY_BYTES_MAX} bytes.`);
   } catch (thrown) {
     if (thrown instanceof Refusal) throw thrown;
     const trouble = tlsTrouble(thrown, connection.glue ? HTTPS_ADVICE : TLS_ADVICE);
@@ -169,9 +170,6 @@ async function send(connection: RegistryConnection, exchange: Exchange): Promise
     const { code = 'network error' } = ((thrown as Error).cause ?? thrown) as NodeJS.ErrnoException;
     const failure = ended.signal.aborted ? `didn't answer within ${answerMsMax} ms` : `can't be reached (${code})`;
     return { failure, retryAfterMs: 0 };
-  } finally {
-    clearTimeout(timer);
-    closed.removeEventListener('abort', end);
   }
 }
 
@@ -190,23 +188,7 @@ export function retryAfterMsIn(headers: Headers): number {
   return Number(headers.get('retry-after')) * 1000 || 0;
 }
 
-async function textOf(reply: HttpReply): Promise<string> {
-  const chunks: Uint8Array[] = [];
-  let bytes = 0;
-  for await (const chunk of reply.body ?? []) {
-    bytes += chunk.length;
-    if (bytes > REGISTRY_REPLY_BYTES_MAX)
-      refuse('too_large', `A reply of the schema registry has more than ${REGISTRY_REPLY_BYTES_MAX} bytes.`);
-    chunks.push(chunk);
-  }
-  return Buffer.concat(chunks).toString();
-}
-
 /** A body that isn't JSON, such as a proxy's error page, has no members. */
 export function bodyIn(text: string): ReplyBody {
-  try {
-    return JSON.parse(text) ?? {};
-  } catch {
-    return {};
-  }
+  return (tryParseJson(text) ?? {}) as ReplyBody;
 }

@@ -11,11 +11,9 @@
  * A worker checks whether the schemas compile.
  */
 import {
-  closeSync,
   constants,
   fstatSync,
   fsyncSync,
-  openSync,
   readdirSync,
   readFileSync,
   renameSync,
@@ -30,6 +28,8 @@ import { readJsonBytes } from '../../core/json/exact-json.js';
 import { SCHEMA_BYTES_MAX, SCHEMA_REGISTRY_BYTES_MAX, SCHEMA_REGISTRY_COUNT_MAX } from '../../core/limits/limits.js';
 import { type PlainJson, plainJson } from '../../core/json/plain-json.js';
 import { savedText } from '../../core/saved-text.js';
+import { openDescriptor } from '../../core/open-descriptor.js';
+import { unlessThrown } from '../../core/unless-thrown.js';
 import { readSchemaFileName, type SchemaFileName, schemaFileName } from './schema-file.js';
 
 /** A schema of the registry. */
@@ -108,7 +108,7 @@ export async function addSchema(
 ): Promise<{ readonly file: string; readonly isNew: boolean }> {
   const file = schemaFileName(id, source, name);
   const lock = join(folder, IDS_LOCK);
-  const descriptor = openLock(folder, lock);
+  using opened = openLock(folder, lock);
   try {
     const known = readSchemaFolder(folder).find((schema) => schema.id === id);
     const records = readRecords(folder);
@@ -124,21 +124,19 @@ export async function addSchema(
     if (known === undefined) writeNew(join(folder, file), schemaBytes(source));
     records.set(id, hash);
     const ids = Object.fromEntries([...records].toSorted(([a], [b]) => a - b));
-    writeFileSync(descriptor, `${JSON.stringify(ids, null, 2)}\n`);
-    fsyncSync(descriptor);
+    writeFileSync(opened.fd, `${JSON.stringify(ids, null, 2)}\n`);
+    fsyncSync(opened.fd);
     renameSync(lock, join(folder, IDS_FILE));
     return { file: known?.file ?? file, isNew: known === undefined };
   } catch (thrown) {
     unlinkSync(lock);
     throw thrown;
-  } finally {
-    closeSync(descriptor);
   }
 }
 
-function openLock(folder: string, lock: string): number {
+function openLock(folder: string, lock: string): ReturnType<typeof openDescriptor> {
   try {
-    return openSync(lock, 'wx', 0o644);
+    return openDescriptor(lock, 'wx', 0o644);
   } catch (thrown) {
     if (codeOf(thrown) === 'EEXIST') {
       refuse('conflict', `Another schema is being added to ${folder}; if not, remove ${lock}.`);
@@ -148,15 +146,13 @@ function openLock(folder: string, lock: string): number {
 }
 
 function writeNew(path: string, bytes: Uint8Array): void {
-  const descriptor = openSync(path, 'wx', 0o644);
+  using opened = openDescriptor(path, 'wx', 0o644);
   try {
-    writeFileSync(descriptor, bytes);
-    fsyncSync(descriptor);
+    writeFileSync(opened.fd, bytes);
+    fsyncSync(opened.fd);
   } catch (thrown) {
     unlinkSync(path);
     throw thrown;
-  } finally {
-    closeSync(descriptor);
   }
 }
 
@@ -230,14 +226,9 @@ function readRecords(folder: string): Map<number, string> {
 function membersOf(bytes: Uint8Array): { readonly [key: string]: PlainJson } {
   const text = savedText(bytes);
   if (typeof text !== 'string') refuse('invalid_request', `${IDS_FILE} ${text.fault}.`);
-  try {
-    const document = readJsonBytes(Buffer.from(text));
-    const value = plainJson(document, document.root);
-    if (typeof value === 'object' && value !== null && !Array.isArray(value)) return value;
-  } catch (thrown) {
-    if (!(thrown instanceof Refusal)) throw thrown;
-  }
-  return refuseRecords();
+  const document = unlessThrown(() => readJsonBytes(Buffer.from(text)), Refusal);
+  const value = document && unlessThrown(() => plainJson(document, document.root), Refusal);
+  return typeof value === 'object' && value !== null && !Array.isArray(value) ? value : refuseRecords();
 }
 
 function refuseRecords(): never {
@@ -249,10 +240,9 @@ function refuseRecords(): never {
 
 /** Reads a file of at most `bytesMax` bytes. */
 function readBounded(folder: string, file: string, bytesMax: number): Buffer {
-  let descriptor: number | undefined;
   try {
-    descriptor = openSync(join(folder, file), constants.O_RDONLY | constants.O_NONBLOCK);
-    const stats = fstatSync(descriptor);
+    using opened = openDescriptor(join(folder, file), constants.O_RDONLY | constants.O_NONBLOCK);
+    const stats = fstatSync(opened.fd);
     if (!stats.isFile()) refuse('invalid_request', `${file} is not a regular file. Remove it from the schema folder.`);
     const { size } = stats;
     if (size > bytesMax) {
@@ -261,12 +251,10 @@ function readBounded(folder: string, file: string, bytesMax: number): Buffer {
         given: size,
       });
     }
-    return readFileSync(descriptor);
+    return readFileSync(opened.fd);
   } catch (thrown) {
     if (thrown instanceof Refusal) throw thrown;
     return refuse('not_found', `${file} cannot be read: ${codeOf(thrown)}.`, { given: codeOf(thrown) });
-  } finally {
-    if (descriptor !== undefined) closeSync(descriptor);
   }
 }
 

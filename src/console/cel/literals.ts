@@ -1,4 +1,5 @@
 /** The kinds of value that a condition can hold, and how each is written in CEL. Digits stay text throughout. */
+import { tryParseJson } from '../../core/json/is-json.js';
 
 export interface Kind {
   readonly name: string;
@@ -36,11 +37,7 @@ export const TEXT: Kind = {
   // An input can't hold a line break.
   write: (typed) => (typed === '' || /[\n\r]/.test(typed) ? undefined : JSON.stringify(typed)),
   read(literal) {
-    try {
-      return literal.startsWith('"') ? (JSON.parse(literal) as string) : '';
-    } catch {
-      return '';
-    }
+    return literal.startsWith('"') ? ((tryParseJson(literal) as string | undefined) ?? '') : '';
   },
 };
 export const NUMBER: Kind = {

@@ -4,10 +4,11 @@ import type { VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import type { FieldsReply, TopValue } from '../../client/client.js';
 import { withoutSchemaFields } from '../../core/record/connect-envelope.js';
+import { percent } from '../../core/figure.js';
 import { fieldsOf, type KnownField, typesOf } from '../cel/fields.js';
 import { otherThan, presenceOf, ZERO_VALUE } from '../cel/paths.js';
 import { FindBox, moveFocus, SignButton } from '../parts/controls.js';
-import { countText, counted, heldBackText, shareText, sumOf, tornText } from '../parts/format.js';
+import { countText, counted, heldBackText, sumOf, tornText } from '../parts/format.js';
 import { Loaded, Notes } from '../parts/states.js';
 import { escaped } from '../records/hidden.js';
 import { Coverage } from './coverage.js';
@@ -207,7 +208,7 @@ function Item(props: ItemProps): VNode {
             ))}
         </code>{' '}
         {types[0]}
-        {types.length > 1 && '+'} <span class="figure">{figures && shareText(records, total)}</span>
+        {types.length > 1 && '+'} <span class="figure">{figures && percent(records, total)}</span>
       </button>
       {isOpen && (
         <div class="field-details">

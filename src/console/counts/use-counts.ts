@@ -5,12 +5,13 @@
  * If there are more than a page, the service counts them all. A live search counts only its rows.
  */
 import { useEffect, useMemo, useReducer } from 'preact/hooks';
-import { counted, shareText } from '../parts/format.js';
+import { counted } from '../parts/format.js';
 import { useSession } from '../parts/session.js';
 import type { SearchReader } from '../search/reading.js';
 import { LIMITS, type SearchRun } from '../search/run.js';
 import { CountRun } from './count-run.js';
 import { type CountPlan, type MatchCounts, rowCounter } from './match-counts.js';
+import { percent } from '../../core/figure.js';
 
 export interface ShownCounts {
   readonly counts: MatchCounts;
@@ -74,7 +75,7 @@ function coverageText({ matches }: MatchCounts, isWhole: boolean, share: number 
   const text = counted(matches, 'match', 'matches');
   if (isWhole) return matches > 1 ? `all ${text}` : text;
   // Omit a share of 100 %, which ignores unreadable topics, and one of 0: matches arrive before the first progress.
-  return !share || share === 1 ? `${text} so far` : `${text} so far, from ${shareText(share)} of the range`;
+  return !share || share === 1 ? `${text} so far` : `${text} so far, from ${percent(share)} of the range`;
 }
 
 function reachedMsOf({ troubles, phase }: SearchReader, reachedUs: number | undefined): number | undefined {

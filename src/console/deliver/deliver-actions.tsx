@@ -12,7 +12,7 @@ import { Dialog } from '../parts/dialog.js';
 import { paramsOf, type TopicLocation } from '../parts/place.js';
 import { type Session, useSession } from '../parts/session.js';
 import { Notes } from '../parts/states.js';
-import { listOf, useLoad } from '../parts/use-load.js';
+import { useLoad } from '../parts/use-load.js';
 import { withRegistry } from '../parts/with-registry.js';
 import { findSaved, ReviseDialog } from '../saved/saved-filter.js';
 import { BeforeAndAfter } from './before-after.js';
@@ -174,7 +174,7 @@ function DeliverDialog({
   const [next, setNext] = useState<VNode>();
   const listId = useId();
   const preview = useLoad(() => readPreview(session, place, baseFilter), [baseFilter]);
-  const groups = useLoad(async () => (kind === 'group' ? listOf(winnow.groups({ stream, topic })) : []), []);
+  const groups = useLoad(async () => (kind === 'group' ? Array.fromAsync(winnow.groups({ stream, topic })) : []), []);
   const target: DeliveryTarget = kind === 'view' ? { kind, name } : { kind: 'group', stream, topic, group: name };
   const isAllowed = mayUse(me, kind, place, name);
   const checked = kind === 'saved' ? { saved: name } : checkTargetOf(target, topic, isPrivate);

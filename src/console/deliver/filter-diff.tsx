@@ -3,7 +3,8 @@ import type { VNode } from 'preact';
 import type { FilterDefinition, SavedFilters } from '../../client/client.js';
 import { hidesFields } from '../../core/options/filter-options.js';
 import { withFoldedSchema } from '../../core/record/connect-envelope.js';
-import { bytesText, counted, countText, shareText } from '../parts/format.js';
+import { percent } from '../../core/figure.js';
+import { bytesText, counted, countText } from '../parts/format.js';
 import { type TopicLocation, recordText, searchHref } from '../parts/place.js';
 import { type Session, useSession } from '../parts/session.js';
 import { Notes } from '../parts/states.js';
@@ -56,7 +57,7 @@ export function ShownDiff({ place, before, after, diff, showsKept, showsShare, m
     <section class="stack" aria-label="Records that would come and go">
       <p>
         Of {sampleText(diff.value)} in {place.topic}, both filters deliver {countText(both.count)}.
-        {showsShare && ` The new one delivers ${shareText(both.count + only_b.count, examined)}.`}
+        {showsShare && ` The new one delivers ${percent(both.count + only_b.count, examined)}.`}
       </p>
       <Notes texts={[gaps]} />
       {showsKept && <Side verb="stay" part={both} place={place} filter={after} />}

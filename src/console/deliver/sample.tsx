@@ -3,12 +3,13 @@ import './deliver.css';
 import type { ComponentChildren, VNode } from 'preact';
 import type { FilterDefinition, SavedFilters } from '../../client/client.js';
 import { Fold, Select } from '../parts/controls.js';
-import { countText, counted, heldBackText, reasonsText, shareText, sumOf, tornText } from '../parts/format.js';
+import { countText, counted, heldBackText, reasonsText, sumOf, tornText } from '../parts/format.js';
 import { toRequestFields, type TopicLocation } from '../parts/place.js';
 import { type Session, useSession } from '../parts/session.js';
 import { Notes } from '../parts/states.js';
 import type { Load } from '../parts/use-load.js';
 import { forSample, type FaultPolicyName, hasPassPolicy, policyOf } from './definition.js';
+import { percent } from '../../core/figure.js';
 
 export type Preview = Awaited<ReturnType<SavedFilters['preview']>>;
 type Read = Pick<Preview, 'examined' | 'stop' | 'fault' | 'sample' | 'torn_bytes'>;
@@ -137,7 +138,7 @@ function Delivered({ preview, policy, parsesAll, told, isCompared }: DeliveredPr
         <p>{EMPTY_SAMPLE}</p>
       ) : (
         <p>
-          It delivers <b>{shareText(matched + passed, examined)}</b> of the sample: {countText(matched + passed)} of{' '}
+          It delivers <b>{percent(matched + passed, examined)}</b> of the sample: {countText(matched + passed)} of{' '}
           {sampleText(preview)}.
         </p>
       )}

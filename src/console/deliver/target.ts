@@ -12,7 +12,6 @@ import {
 import { hrefOf } from '../parts/address.js';
 import { type TopicLocation, parseTopicLocation } from '../parts/place.js';
 import type { Session } from '../parts/session.js';
-import { listOf } from '../parts/use-load.js';
 import type { Consent, FindingsTarget } from './findings.js';
 
 type GroupName = Readonly<Record<'stream' | 'topic' | 'group', string>>;
@@ -65,7 +64,7 @@ export async function findSourceTopic(
 ): Promise<TopicLocation | undefined> {
   const { stream, topic } = present;
   const only = target.kind === 'group' ? winnow.groups({ stream, topic, group: target.group }) : undefined;
-  const [status] = only ? await listOf(only).catch(() => []) : [];
+  const [status] = only ? await Array.fromAsync(only).catch(() => []) : [];
   const proxyPlace = stream === me.info.kafka?.stream ? { broker: stream } : {};
   return parseTopicLocation({ stream, topic, ...(status?.place ?? proxyPlace) });
 }
@@ -109,7 +108,7 @@ export function setFilter(
   return 'filter' in to ? filter.configure(to, options) : filter.configureWith(to.filter_id, to.revision, options);
 }
 
-function ignoreNotFound(thrown: unknown): undefined {
+export function ignoreNotFound(thrown: unknown): undefined {
   if (thrown instanceof WinnowError && thrown.code === 'not_found') return undefined;
   throw thrown;
 }

@@ -9,7 +9,7 @@ import { EMPTY_SAMPLE, listSampleWarnings, type Preview, readPreview, sampleText
 import { FilterEditor } from '../editor/filter-editor.js';
 import { currentAddress, hrefOf } from '../parts/address.js';
 import { Dialog } from '../parts/dialog.js';
-import { counted, shareText } from '../parts/format.js';
+import { counted } from '../parts/format.js';
 import { paramsOf, type TopicLocation, recordText } from '../parts/place.js';
 import { useSession } from '../parts/session.js';
 import { Loaded, Message, Notes } from '../parts/states.js';
@@ -18,6 +18,7 @@ import { withRegistry } from '../parts/with-registry.js';
 import { escaped } from '../records/hidden.js';
 import { Expression } from './expression.js';
 import { findMark, type Mark, type ShownFunnelNode, withFix, removeCondition } from './funnel.js';
+import { percent } from '../../core/figure.js';
 
 interface FilterReportProps {
   readonly place: TopicLocation;
@@ -164,8 +165,8 @@ function DeliveryCost({ place, filter }: FilterReportProps): VNode {
       readDiff(session, { place, before: filter, after: filter }),
       withRegistry(place, (named) => session.winnow.filters.validate({ ...filter, ...named })),
     ]);
-    const records = shareText(both.count, both.count + neither.count);
-    const bytes = shareText(both.bytes, both.bytes + neither.bytes);
+    const records = percent(both.count, both.count + neither.count);
+    const bytes = percent(both.bytes, both.bytes + neither.bytes);
     return `The filter delivers ${records} of the sampled records, and ${bytes} of their uncompressed bytes. ${COSTS[cost.class]}`;
   }, []);
   return <Loaded load={costSummary}>{(sentences) => <p class="muted">{sentences}</p>}</Loaded>;

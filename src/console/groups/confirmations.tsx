@@ -23,7 +23,7 @@ import { counted } from '../parts/format.js';
 import { adviceOn, hintOf } from '../parts/own-words.js';
 import { useSession } from '../parts/session.js';
 import { Loaded, Note, Notes } from '../parts/states.js';
-import { listOf, useLoad } from '../parts/use-load.js';
+import { useLoad } from '../parts/use-load.js';
 import { isView, nameOf, type GroupOrViewStatus } from './standing.js';
 import { groupAt, findSourceOfStatus, statusOf, targetOf } from './watched.js';
 
@@ -150,7 +150,7 @@ export function PauseDialog({ isPausing, ...asked }: ConfirmationProps & { isPau
 async function listRevisionUsers(winnow: Winnow, status: GroupOrViewStatus): Promise<string[]> {
   const { filter_id, revision } = status.binding!;
   const { groups = [], views = [], group_count = 0, view_count = 0 } = await winnow.filters.one(filter_id);
-  const listed = views.length === 0 ? [] : await listOf(winnow.views()).catch(() => []);
+  const listed = views.length === 0 ? [] : await Array.fromAsync(winnow.views()).catch(() => []);
   const known = new Map(listed.map((view) => [view.name, view]));
   const nameIf = (name: string, runs?: Pick<GroupOrViewStatus, 'binding'>): string[] =>
     runs === undefined ? [`perhaps ${name}`] : runs.binding?.revision === revision ? [name] : [];

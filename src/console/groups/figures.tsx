@@ -4,7 +4,7 @@ import type { ComponentChildren, VNode } from 'preact';
 import { useMemo, useRef } from 'preact/hooks';
 import type { Membership, PartitionStatus, ViewFetching, ViewReader, ViewStatus } from '../../client/client.js';
 import { Fold } from '../parts/controls.js';
-import { bytesText, counted, countText, reasonsText, shareText, UNAVAILABLE } from '../parts/format.js';
+import { bytesText, counted, countText, reasonsText, UNAVAILABLE } from '../parts/format.js';
 import {
   isPrivateView,
   isView,
@@ -16,6 +16,7 @@ import {
   whyNoMatchLag,
   type GroupOrViewStatus,
 } from './standing.js';
+import { percent } from '../../core/figure.js';
 
 /** About two minutes of refreshes. */
 const LAGS_KEPT = 60;
@@ -49,7 +50,7 @@ export function Tiles({ status }: { status: GroupOrViewStatus }): VNode {
           <Tile title="Bytes saved" figure={bytesText(listener?.bytes_avoided ?? 0)}>
             {listener === undefined
               ? NOT_SERVED
-              : `${shareText(listener.bytes_avoided, listener.bytes_examined)} of ${bytesText(listener.bytes_examined)}. ` +
+              : `${percent(listener.bytes_avoided, listener.bytes_examined)} of ${bytesText(listener.bytes_examined)}. ` +
                 `${countText(listener.records_matched)} of ${counted(listener.records_examined, 'record')} delivered` +
                 (isTable(status) ? ', deletes included.' : '.')}
           </Tile>

@@ -60,12 +60,9 @@ export function rowsOf(
   all: readonly GroupOrViewStatus[],
   definitions?: ReadonlyMap<GroupOrViewStatus, string>,
 ): ListRow[] {
-  const byKey = new Map<string, GroupOrViewStatus[]>();
-  for (const status of all) {
-    const key = definitions?.has(status) ? `${status.topic} ${definitions.get(status)}` : keyOf(status);
-    if (!byKey.has(key)) byKey.set(key, []);
-    byKey.get(key)!.push(status);
-  }
+  const byKey = Map.groupBy(all, (status) =>
+    definitions?.has(status) ? `${status.topic} ${definitions.get(status)}` : keyOf(status),
+  );
   return Array.from(byKey, ([key, members]) => {
     const name = members.length > 1 ? definitions!.get(members[0]!)! : nameOf(members[0]!);
     return { key, name, members };

@@ -48,13 +48,6 @@ export function durationText(ms: number): string {
   return unit === 'day' ? counted(count, unit) : `${count} ${unit}`;
 }
 
-/** Formats a percentage. A share that would round to 0 or 100 without being exactly that is "<1%" or ">99%". */
-export function shareText(part: number, whole: number = 1): string {
-  if (part === 0 || whole === 0) return '0%';
-  const percent = Math.round((100 * part) / whole);
-  return percent === 0 ? '<1%' : percent === 100 && part < whole ? '>99%' : `${percent}%`;
-}
-
 /** Writes microseconds since 1970 in the browser's time zone, such as `2026-01-31 08:00:00.250`. */
 export function timeText(micros: number | bigint | string): string {
   const ms = Math.floor(Number(micros) / 1000);

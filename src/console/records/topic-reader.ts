@@ -1,7 +1,6 @@
 /** Asks the service about single records of a topic. */
 import type { FilterDefinition, SearchOptions, SearchProblem, SearchRecord, Winnow } from '../../client/client.js';
 import { toRequestFields, type TopicLocation } from '../parts/place.js';
-import { listOf } from '../parts/use-load.js';
 
 export interface Position {
   /** Only if several topics are searched. */
@@ -56,7 +55,7 @@ export class TopicReader {
       onProblem: (problem) => void (problem.deleted === undefined && problems.push(problem)),
       ...options,
     });
-    const [found] = await listOf(search);
+    const [found] = await Array.fromAsync(search);
     const { detail, reason = Object.keys(search.summary!.totals.left_out)[0], problem } = problems[0] ?? {};
     const offsets = [found, ...problems].flatMap((one) => one?.offset ?? []);
     return { found, fault: found ? undefined : (detail ?? problem?.detail ?? reason), offsets };

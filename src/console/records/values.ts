@@ -2,6 +2,7 @@
 import type { SearchRecord } from '../../client/client.js';
 import { childOf, type Json, jsonOf, type JsonStep, typeOf } from '../../core/json/json-levels.js';
 import { envelopeData } from '../../core/record/connect-envelope.js';
+import { unlessThrown } from '../../core/unless-thrown.js';
 
 /** Bytes that no codec could decode. `text` is set if they are UTF-8 without a zero byte. */
 export interface BytesValue {
@@ -105,12 +106,9 @@ export function storedBytes(record: SearchRecord, member: 'payload_base64' | 'ke
 
 function bytesOf(base64: string, isCut: boolean): BytesValue {
   const bytes = Uint8Array.fromBase64(base64);
-  try {
-    const text = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes, { stream: isCut });
-    return { kind: 'bytes', bytes, text: text.includes('\0') ? undefined : text, isCut };
-  } catch {
-    return { kind: 'bytes', bytes, text: undefined, isCut };
-  }
+  const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
+  const text = unlessThrown(() => decoder.decode(bytes, { stream: isCut }));
+  return { kind: 'bytes', bytes, text: text?.includes('\0') ? undefined : text, isCut };
 }
 
 export function hexOf(bytes: Uint8Array, gap: string = ' '): string {

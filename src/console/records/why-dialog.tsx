@@ -8,7 +8,7 @@ import { Dialog } from '../parts/dialog.js';
 import { recordText } from '../parts/place.js';
 import { useSession } from '../parts/session.js';
 import { Loaded, Notes } from '../parts/states.js';
-import { listOf, useLoad } from '../parts/use-load.js';
+import { useLoad } from '../parts/use-load.js';
 import type { Position } from './topic-reader.js';
 import { Visible } from './value-text.js';
 
@@ -29,7 +29,7 @@ export function WhyDialog({ topic, partition, offset, onClose }: WhyProps): VNod
   const { winnow } = useSession();
   const offersId = useId();
   const views = useLoad(async () => {
-    const all = await listOf(winnow.views());
+    const all = await Array.fromAsync(winnow.views());
     return all
       .filter((view) => view.state !== 'deleted' && [view.topic, view.name].includes(topic))
       .map(({ name }) => name);

@@ -9,7 +9,7 @@ import { Snippet } from '../parts/copy.js';
 import { Dialog } from '../parts/dialog.js';
 import { type Session, UI_KEY_NAME, useSession } from '../parts/session.js';
 import { Loaded } from '../parts/states.js';
-import { listOf, useLoad } from '../parts/use-load.js';
+import { useLoad } from '../parts/use-load.js';
 import { curlOf, grepOf, type GrepSetting, serverOf } from './command.js';
 import type { SearchQuery } from './question.js';
 
@@ -59,7 +59,7 @@ export async function loadGrepSetting(
   const sources = await winnow.sources();
   const named: Source = broker === undefined ? { kind: 'store', name: store! } : { kind: 'broker', name: broker };
   const source = sources.find(({ kind, name }) => kind === named.kind && name === named.name);
-  const entries = source === undefined ? [] : await listOf(winnow.topics(source, { offsets: false }));
+  const entries = source === undefined ? [] : await Array.fromAsync(winnow.topics(source, { offsets: false }));
   const path = [sourceWord(named, sources), ...(namesStreams(named, entries) ? [question.source.stream] : [])];
   const hasView = entries.some(({ topic, is_view }) => is_view && names.includes(topic));
   const hasComma = entries.some(({ topic }) => topic.includes(','));

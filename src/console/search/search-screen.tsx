@@ -26,7 +26,7 @@ import { currentAddress, go, hrefOf, type Params } from '../parts/address.js';
 import { toRequestFields, type TopicLocation, recordText } from '../parts/place.js';
 import { useSession } from '../parts/session.js';
 import { Empty, Problem } from '../parts/states.js';
-import { errorOf, listOf, useLoad } from '../parts/use-load.js';
+import { errorOf, useLoad } from '../parts/use-load.js';
 import { isLine } from '../records/columns.js';
 import { RecordPanel } from '../records/record-panel.js';
 import { SidePanel } from '../records/side-panel.js';
@@ -349,7 +349,7 @@ function useTopicEntry(place: TopicLocation | undefined): TopicEntry | undefined
     if (place === undefined) return undefined;
     const { kind, name, stream, topic } = place;
     // Only a broker tells whether it compacts a topic, and that comes with the offsets.
-    const [entry] = await listOf(winnow.topics({ kind, name }, { stream, topic, offsets: kind === 'broker' }));
+    const [entry] = await Array.fromAsync(winnow.topics({ kind, name }, { stream, topic, offsets: kind === 'broker' }));
     return entry;
   }, []).value;
 }

@@ -4,14 +4,15 @@
  */
 import { createRef, type VNode } from 'preact';
 import { useLayoutEffect } from 'preact/hooks';
-import { type TopicEntry, WinnowError } from '../../client/client.js';
+import { type TopicEntry } from '../../client/client.js';
 import { go, hrefOf, type Params } from '../parts/address.js';
 import { clusterParams } from '../parts/place.js';
 import { useSession } from '../parts/session.js';
 import { Empty, Loaded } from '../parts/states.js';
-import { listOf, useLoad } from '../parts/use-load.js';
+import { useLoad } from '../parts/use-load.js';
 import type { FilterBoxText } from './question.js';
 import { carriedToTopics, type SearchScope } from './scope.js';
+import { ignoreNotFound } from '../deliver/target.js';
 
 /** The most topics suggested as links. More are easier to find in the list of topics. */
 const OFFERED_MAX = 8;
@@ -31,7 +32,9 @@ export function SwitchedSearch({ scope, params }: { scope: SearchScope; params: 
   const { topic } = params;
   const load = useLoad(async () => {
     const list = (only?: string): Promise<TopicEntry[]> =>
-      listOf(winnow.topics({ kind, name }, { ...(only && { topic: only }), offsets: false })).catch(noneIfMissing);
+      Array.fromAsync(winnow.topics({ kind, name }, { ...(only && { topic: only }), offsets: false })).catch(
+        (thrown) => ignoreNotFound(thrown) ?? [],
+      );
     const streams = [...new Set((await list(topic)).map(({ stream }) => stream))];
     const similar = streams.length === 0 && topic ? (await list()).filter((one) => areAlike(one.topic, topic)) : [];
     return { streams, similar };
@@ -59,9 +62,4 @@ export function SwitchedSearch({ scope, params }: { scope: SearchScope; params: 
 /** True if the names share a word, as `dev.orders` and `prod.orders` do. A short one such as `v1` says too little. */
 function areAlike(one: string, other: string): boolean {
   return (other.toLowerCase().match(/[\p{L}\d]{4,}/gu) ?? []).some((word) => one.toLowerCase().includes(word));
-}
-
-function noneIfMissing(thrown: unknown): never[] {
-  if (thrown instanceof WinnowError && thrown.code === 'not_found') return [];
-  throw thrown;
 }

@@ -9,7 +9,7 @@ import { Dialog } from '../parts/dialog.js';
 import { counted } from '../parts/format.js';
 import { useSession } from '../parts/session.js';
 import { Loaded } from '../parts/states.js';
-import { listOf, useLoad } from '../parts/use-load.js';
+import { useLoad } from '../parts/use-load.js';
 import { ALL_TOPICS, type SearchScope, scopeText } from './scope.js';
 
 interface PickerProps {
@@ -44,7 +44,7 @@ export function TopicPicker({ scope, onPick }: PickerProps): VNode {
 function TopicDialog({ scope, onPick, onClose }: PickerProps & { onClose: () => void }): VNode {
   const { winnow } = useSession();
   const { kind, name, stream } = scope;
-  const entries = useLoad(() => listOf(winnow.topics({ kind, name }, { stream, offsets: false })), []);
+  const entries = useLoad(() => Array.fromAsync(winnow.topics({ kind, name }, { stream, offsets: false })), []);
   const before = 'topics' in scope ? scope.topics.filter((one) => one !== ALL_TOPICS) : [];
   const [changed, setTicked] = useState<readonly string[]>();
   const ticked = changed ?? before;

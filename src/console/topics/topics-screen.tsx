@@ -10,7 +10,7 @@ import { agoText, bytesText, counted, countText, durationText, UNAVAILABLE } fro
 import { clusterOf, searchHref } from '../parts/place.js';
 import { UI_KEY_NAME, useSession } from '../parts/session.js';
 import { Empty, Loaded, Message } from '../parts/states.js';
-import { listOf, useLoad } from '../parts/use-load.js';
+import { useLoad } from '../parts/use-load.js';
 import { carriedToSearch } from '../search/scope.js';
 import { SearchAll } from '../search/search-all.js';
 import { ViewBadge } from './view-badge.js';
@@ -91,7 +91,7 @@ function NoSources(): VNode {
 
 function SourceTopics({ source, sought }: { source: Source; sought: string }): VNode {
   const { winnow, sources } = useSession();
-  const topics = useLoad(() => listOf(winnow.topics(source, { offsets: false })), []);
+  const topics = useLoad(() => Array.fromAsync(winnow.topics(source, { offsets: false })), []);
   const [rows, setRows] = useState(ROWS_AT_ONCE);
   const nameOf = ({ stream, topic }: TopicEntry): string => (stream === source.name ? topic : `${stream}/${topic}`);
   const [showsViews, setShowsViews] = useState(false);
@@ -166,7 +166,7 @@ function TopicRow({ source, entry, name }: { source: Source; entry: TopicEntry; 
   }, []);
   const { value, error } = useLoad(async () => {
     if (!wasSeen) return undefined;
-    const [found] = await listOf(winnow.topics(source, { stream, topic }));
+    const [found] = await Array.fromAsync(winnow.topics(source, { stream, topic }));
     if (found === undefined) throw new Error('The topic is gone.');
     return found;
   }, [wasSeen]);

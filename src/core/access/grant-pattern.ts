@@ -1,4 +1,5 @@
 /** Parses and matches grant patterns such as `shop/orders*`. Workers use them to check the targets of symlinks. */
+import { unlessThrown } from '../unless-thrown.js';
 
 /** One half of a pattern, split at its wildcards. For example, `a*b` is `['a', 'b']`. */
 type Parts = readonly string[];
@@ -16,13 +17,9 @@ export interface GrantPattern {
 export function readPattern(text: string): GrantPattern | undefined {
   const at = text.indexOf('/');
   if (at <= 0 || at === text.length - 1) return undefined;
-  try {
-    const [head, tail] = [text.slice(0, at), text.slice(at + 1)].map((half) => half.split('*').map(decodeURIComponent));
-    return { head: head!, tail: tail! };
-  } catch {
-    // Invalid percent-encoding.
-    return undefined;
-  }
+  const halves = [text.slice(0, at), text.slice(at + 1)];
+  const [head, tail] = halves.map((half) => unlessThrown(() => half.split('*').map(decodeURIComponent)));
+  return head && tail && { head, tail };
 }
 
 /** The opposite of {@link readPattern}. */

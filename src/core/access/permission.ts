@@ -8,6 +8,7 @@
  * - A filter without a group is covered only by a permission on all groups.
  */
 import { escapedName, type GrantPattern, isGranted, matchesAll, partsText, readPattern } from './grant-pattern.js';
+import { unlessThrown } from '../unless-thrown.js';
 
 /** Consuming as a group needs `source:read`. `broker` allows setting a group's id. */
 export const ACTIONS = [
@@ -58,12 +59,8 @@ export function permissionOn(action: Action, resource: string, isDenied: boolean
   // Refuse the group `shop*`: its author means a prefix, but it would be matched as a literal name.
   if (rest.length > 0 || group === '' || (group !== '*' && group.includes('*'))) return undefined;
   const topics = readPattern(`${stream}/${topic}`);
-  try {
-    return topics && { action, isDenied, topics, group: group === '*' ? null : decodeURIComponent(group) };
-  } catch {
-    // Invalid percent-encoding.
-    return undefined;
-  }
+  const name = group === '*' ? null : unlessThrown(() => decodeURIComponent(group));
+  return topics && name !== undefined ? { action, isDenied, topics, group: name } : undefined;
 }
 
 /** True if `action` on `resource` is granted and not denied. */

@@ -9,6 +9,7 @@ import { isUtf8 } from 'node:buffer';
 import { decodeBase64 } from '../../core/base64.js';
 import { Refusal } from '../../core/error-codes.js';
 import { JSON_VALUES_MAX, SEGMENTS_PER_SCAN_MAX } from '../../core/limits/limits.js';
+import { tryParseJson } from '../../core/json/is-json.js';
 import {
   CLOSE_ARRAY,
   END_OF_TEXT,
@@ -152,9 +153,5 @@ function decodeInPieces(text: Buffer, room: Buffer): Buffer {
 
 /** Some encoders escape `/`, `+` or `=`. An invalid escape stays, and so is invalid base64. */
 function unescaped(written: string): string {
-  try {
-    return written.includes('\\') ? (JSON.parse(`"${written}"`) as string) : written;
-  } catch {
-    return written;
-  }
+  return written.includes('\\') ? ((tryParseJson(`"${written}"`) as string | undefined) ?? written) : written;
 }

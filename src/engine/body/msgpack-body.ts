@@ -22,6 +22,7 @@ import { KNOWN_POINTER_LENGTH_MAX, staysJsonText } from '../../api/exact-members
 import { type FilterListHint, locate } from '../../api/filter-list-range.js';
 import { SegmentArena } from './segment-room.js';
 import { refuseTooManyValues } from '../../api/too-many-values.js';
+import { integerOf } from '../segment/record-parts.js';
 
 type Plain = null | boolean | number | string | Uint8Array | Plain[] | { [key: string]: Plain };
 
@@ -99,7 +100,7 @@ class Reader extends MsgpackReader {
     const head = this.head();
     switch (head.is) {
       case 'scalar':
-        return typeof head.value === 'bigint' ? plainInteger(head.value) : head.value;
+        return typeof head.value === 'bigint' ? integerOf(head.value) : head.value;
       case 'text':
         return this.text(head.length);
       case 'bytes':
@@ -264,11 +265,6 @@ class Reader extends MsgpackReader {
 
 function isAt(pointer: string, pattern: RegExp): boolean {
   return pointer.length <= KNOWN_POINTER_LENGTH_MAX && pattern.test(pointer);
-}
-
-function plainInteger(value: bigint): number | string {
-  const double = Number(value);
-  return Number.isSafeInteger(double) ? double : String(value);
 }
 
 function doubleText(value: number, pointer: string): string {

@@ -17,6 +17,7 @@
 import { Refusal } from '../../core/error-codes.js';
 import { type Path, pathKey } from '../../core/record/path.js';
 import { mayBeInUuid, UUID_BYTES } from '../../core/record/uuid.js';
+import { unlessThrown } from '../../core/unless-thrown.js';
 import { resolveAvro } from './avro/resolve.js';
 import type { AvroConstant, AvroSchema, AvroType } from './avro/schema.js';
 import { meaningOf } from './avro/type-tree.js';
@@ -93,12 +94,7 @@ function asSeen(schema: WriterSchema, reader: WriterSchema | undefined): WriterS
   if (schema.family !== 'avro' || reader?.family !== 'avro') return schema;
   // Confluent's serializers write top-level bytes without a length, and the reader may read them as a string.
   if (schema.root.kind === 'bytes') return null;
-  try {
-    return resolveAvro(schema, reader);
-  } catch (thrown) {
-    if (thrown instanceof Refusal) return null;
-    throw thrown;
-  }
+  return unlessThrown(() => resolveAvro(schema, reader), Refusal) ?? null;
 }
 
 /** Joins the texts into one case-folded string. Returns null if it would exceed HIDDEN_LENGTH_MAX. */

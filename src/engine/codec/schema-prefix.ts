@@ -32,13 +32,14 @@ import {
   SCHEMA_PENDING,
   UNKNOWN_SCHEMA,
 } from '../../core/record/verdict.js';
+import { isAt } from '../../core/record/is-at.js';
 import { fingerprintOf } from './avro/fingerprint.js';
 import type { AvroSchema } from './avro/schema.js';
 import type { IndexedMessage, ProtobufSchema } from './protobuf/message.js';
 import { someUnknownField } from './protobuf/unknown-fields.js';
 import { asConfluentWrites, messageNamed, namedTypeOf } from './schema-roots.js';
 import type { EncryptedFields, Encryption, FoundSchema, IdKind, SchemaFinder, SchemaName } from './schema-source.js';
-import { isAt, UuidNames } from './uuid-names.js';
+import { UuidNames } from './uuid-names.js';
 import { type NameReader, type NameRules, NO_ID } from './walker.js';
 
 type Schema = AvroSchema | ProtobufSchema;

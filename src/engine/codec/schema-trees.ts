@@ -7,6 +7,7 @@ import type { AvroSchema, AvroType } from './avro/schema.js';
 import { type JsonForm, refTargets } from './json-schema-refs.js';
 import type { ProtobufField, ProtobufMessage, ProtobufSchema } from './protobuf/message.js';
 import type { SchemaReference } from './schema-source.js';
+import { tryParseJson } from '../../core/json/is-json.js';
 
 /** The step to any element of a list, or any value of a map. */
 export const ANY_STEP = 0;
@@ -99,7 +100,7 @@ const PLAIN_JSON: JsonForm<unknown> = {
 
 /** The first document is the schema, and the others are its references. */
 export function jsonSchemaTree(texts: readonly SchemaReference[], namesArePaths: boolean): SchemaTree<unknown> {
-  const files = texts.map(({ name, text }) => ({ name, root: parsed(text) }));
+  const files = texts.map(({ name, text }) => ({ name, root: tryParseJson(text) }));
   const targets = refTargets(files, PLAIN_JSON);
 
   function partsOf(type: unknown, name: string): ReturnType<SchemaTree<unknown>['partsOf']> {
@@ -120,14 +121,6 @@ export function jsonSchemaTree(texts: readonly SchemaReference[], namesArePaths:
   }
 
   return { root: files[0]?.root, namesArePaths, partsOf };
-}
-
-function parsed(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }
 
 function memberOf(value: unknown, key: string): unknown {

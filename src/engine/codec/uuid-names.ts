@@ -1,6 +1,7 @@
 /** Converts the 16-byte UUID of a record's schema to a `SchemaName` string, with a cache to avoid allocating. */
 import { GUIDS_KEPT_MAX } from '../../core/limits/schema-limits.js';
 import { UUID_BYTES } from '../../core/record/uuid.js';
+import { isAt } from '../../core/record/is-at.js';
 import { interned } from './schema-source.js';
 
 interface Known {
@@ -39,9 +40,4 @@ export class UuidNames {
     this.byHash.set(hash, met);
     return met;
   }
-}
-
-export function isAt(wanted: Uint8Array, bytes: Uint8Array, start: number): boolean {
-  for (let at = 0; at < wanted.length; at++) if (wanted[at] !== bytes[start + at]) return false;
-  return true;
 }

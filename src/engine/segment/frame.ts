@@ -194,3 +194,15 @@ export interface FrameReader {
    */
   read(bytes: Uint8Array, at: number, end: number, left: number, frame: Frame): FrameStatus;
 }
+
+/** Notes in a frame or a batch how many bytes its reader needs. */
+export function needs(read: Pick<Frame, 'needed'>, bytes: number): FrameStatus {
+  read.needed = bytes;
+  return FRAME_NEEDS_BYTES;
+}
+
+/** Notes in a frame or a batch why it is invalid. */
+export function corrupt(read: Pick<Frame, 'fault'>, fault: FrameFault): FrameStatus {
+  read.fault = fault;
+  return FRAME_CORRUPT;
+}

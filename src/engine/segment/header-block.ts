@@ -13,6 +13,7 @@
  */
 import { CONTENT_TYPE_KEY, TEXT_KEY_KIND } from '../../core/record/header-value.js';
 import type { HeaderValue } from '../../core/record/header-value.js';
+import { unlessThrown } from '../../core/unless-thrown.js';
 import { readU32 } from './little-endian.js';
 import { isNullHeader } from './plain-frame.js';
 
@@ -194,11 +195,7 @@ const WIDTHS: Readonly<Record<number, number>> = {
 const STRICT_UTF8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
 /** Strict UTF-8 to text, a byte order mark kept; undefined if it is not UTF-8. */
-function utf8Text(bytes: Uint8Array): string | undefined {
-  try {
-    return STRICT_UTF8.decode(bytes);
-  } catch (thrown) {
-    if (thrown instanceof TypeError) return undefined;
-    throw thrown;
-  }
+/** Returns undefined unless the bytes are UTF-8. */
+export function utf8Text(bytes: Uint8Array): string | undefined {
+  return unlessThrown(() => STRICT_UTF8.decode(bytes), TypeError);
 }

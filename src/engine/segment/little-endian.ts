@@ -44,3 +44,10 @@ export class ViewOfBytes {
     return this.#view;
   }
 }
+
+/** Reads an unsigned number of `width` bytes. It is exact below 2^53. */
+export function readNumber(bytes: Uint8Array, at: number, width: number): number {
+  let value = 0;
+  for (let index = width - 1; index >= 0; index -= 1) value = value * 256 + bytes[at + index]!;
+  return value;
+}

@@ -253,8 +253,7 @@ class SearchReply {
     const { runner, trace } = this.call;
     const form = { ...this.form, filter: spec.filters[0]!, schemas: spec.schemas, registry: spec.registry };
     const describer = runner().recordDescriber(form, this.topicOf(record), trace.shard, trace.disconnected);
-    this.describers.set(spec, describer);
-    return describer;
+    return this.describers.getOrInsert(spec, describer);
   }
 
   /** Returns true if this bad record gets a `detail`. */

@@ -17,6 +17,7 @@ import { COUNT_MAX, DEADLINE_MS_MAX, OFFSET_MAX } from '../../core/limits/limits
 import { stampOfIdentity } from '../../core/log-identity.js';
 import type { Path } from '../../core/record/path.js';
 import type { LogState } from '../../core/same-log.js';
+import { unlessThrown } from '../../core/unless-thrown.js';
 import { refuseClientGone } from '../../server/run/acquire.js';
 import type { WantedChunk } from '../../server/run/chunks-run.js';
 import type { Log } from '../../server/run/logs/log.js';
@@ -162,11 +163,8 @@ export class WindowScans {
       asRefusal,
     );
     for (const [at, scanned] of all instanceof Refusal ? [] : all.entries()) {
-      try {
-        if (scanned !== undefined) reads.set(ready[at]!, this.#readOf(ready[at]!, { chunks: NO_FAULTS, ...scanned }));
-      } catch (thrown) {
-        if (!(thrown instanceof Refusal)) throw thrown;
-      }
+      const read = scanned && unlessThrown(() => this.#readOf(ready[at]!, { chunks: NO_FAULTS, ...scanned }), Refusal);
+      if (read !== undefined) reads.set(ready[at]!, read);
     }
     return reads;
   }

@@ -6,11 +6,12 @@
  * - Before each write, the file is reopened if its path now names another file. So logrotate needs no signal.
  * - A line never continues one that a full disk or a crash has torn.
  */
-import { close, closeSync, constants, fstatSync, open, openSync, readSync, type Stats, write } from 'node:fs';
+import { close, constants, fstatSync, open, openSync, readSync, type Stats, write } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { setTimeout as pause } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { AUDIT_BYTES_MAX, lineEndsIn } from './line-text.js';
+import { openDescriptor } from '../../core/open-descriptor.js';
 
 /** Without O_NONBLOCK, a pipe that nobody reads would hold a thread, and the process couldn't exit. */
 const FLAGS = constants.O_WRONLY | constants.O_APPEND | constants.O_CREAT | constants.O_NONBLOCK;
@@ -137,14 +138,11 @@ function inspected(fd: number, path: string): OpenFile {
 /** True if the file ends in a newline. False if it can't be read, which at worst adds a harmless empty line. */
 function endsLine(path: string, size: number): boolean {
   const last = new Uint8Array(1);
-  let fd: number | undefined;
   try {
-    fd = openSync(path, 'r');
-    readSync(fd, last, 0, 1, size - 1);
+    using opened = openDescriptor(path, 'r');
+    readSync(opened.fd, last, 0, 1, size - 1);
     return lineEndsIn(last) === 1;
   } catch {
     return false;
-  } finally {
-    if (fd !== undefined) closeSync(fd);
   }
 }

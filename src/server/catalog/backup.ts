@@ -17,6 +17,7 @@ import { existsSync } from 'node:fs';
 import { open, rename, rm, stat } from 'node:fs/promises';
 import { WALL_CLOCK } from '../../core/clock.js';
 import { Refusal, refuse } from '../../core/error-codes.js';
+import { tryParseJson } from '../../core/json/is-json.js';
 import { findDamage } from './check.js';
 import type { Database, Sql, SqlRow, SqlValue } from './db/database.js';
 import { beginEpoch, type NewEpoch } from './epochs.js';
@@ -262,18 +263,13 @@ async function* viewRows(sql: Sql): AsyncGenerator<TableRow> {
 /** A pipe can be read only once, so its lines are kept in memory. */
 async function rereadable(file: string): Promise<() => AsyncIterable<string> | Iterable<string>> {
   if ((await stat(file)).isFile()) return () => linesOf(file);
-  const lines: string[] = [];
-  for await (const line of linesOf(file)) lines.push(line);
+  const lines = await Array.fromAsync(linesOf(file));
   return () => lines;
 }
 
 async function* linesOf(file: string): AsyncGenerator<string> {
-  const input = await open(file);
-  try {
-    yield* input.readLines();
-  } finally {
-    await input.close();
-  }
+  await using input = await open(file);
+  yield* input.readLines();
 }
 
 /** Throws after the last row if the backup is incomplete or its digest is wrong. */
@@ -284,7 +280,7 @@ async function* rowsOfBackup(lines: AsyncIterable<string> | Iterable<string>): A
     const line = count === -1 ? saved.replace(/^\uFEFF/, '') : saved;
     if (count === -1 && /^\uFFFD{2}\0?\{/.test(line))
       refuse('invalid_request', 'The backup is saved as UTF-16. Save it as UTF-8.');
-    const value = parse(line);
+    const value = tryParseJson(line) ?? refuseBroken();
     if (count === -1) checkHeader(value);
     else if (Array.isArray(value)) yield checkedRow(value);
     else {
@@ -322,14 +318,6 @@ async function insert(sql: Sql, [table, row]: TableRow): Promise<void> {
   } catch (thrown) {
     // The row doesn't fit its table.
     throw thrown instanceof Refusal ? thrown : brokenBackup();
-  }
-}
-
-function parse(line: string): unknown {
-  try {
-    return JSON.parse(line) ?? refuseBroken();
-  } catch {
-    return refuseBroken();
   }
 }
 

@@ -8,12 +8,13 @@
  *
  * So a file that is cut, changed, renamed or from another release is no block. That is why files need no `fsync`.
  */
-import { closeSync, constants, fstatSync, openSync, readSync, existsSync } from 'node:fs';
+import { constants, fstatSync, readSync, existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import type { BlockName } from '../../engine/scan/columns/exchange.js';
 import { BLOCK_BYTES_MAX } from './limits.js';
 import { VERSION } from '../../core/version.js';
+import { openDescriptor } from '../../core/open-descriptor.js';
 import type { SegmentOrigin } from './origin.js';
 
 const MAGIC = Buffer.from('WNCOL\0\x01\0', 'latin1');
@@ -68,15 +69,11 @@ function readBounded(path: string): Buffer | undefined {
   // Every slice of a first scan comes here, and an exception costs far more than this call.
   if (!existsSync(path)) return undefined;
   // Don't follow a link, and don't block on a pipe.
-  const descriptor = openSync(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
-  try {
-    const { size } = fstatSync(descriptor);
-    if (size < ORIGIN_AT || size > BLOCK_BYTES_MAX) return undefined;
-    const file = Buffer.allocUnsafeSlow(size);
-    return readSync(descriptor, file) === size ? file : undefined;
-  } finally {
-    closeSync(descriptor);
-  }
+  using opened = openDescriptor(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
+  const { size } = fstatSync(opened.fd);
+  if (size < ORIGIN_AT || size > BLOCK_BYTES_MAX) return undefined;
+  const file = Buffer.allocUnsafeSlow(size);
+  return readSync(opened.fd, file) === size ? file : undefined;
 }
 
 function checksumOf(name: BlockName, file: Buffer): number {

@@ -141,11 +141,9 @@ export class ColumnCache {
   }
 
   status(): Omit<IndexStatus, 'builds_waiting'> {
-    const byTopic = new Map<string, KeptSegment[]>();
-    for (const segment of this.lru.segments.values()) {
-      const key = JSON.stringify([segment.origin.stream, segment.origin.topic]);
-      byTopic.getOrInsert(key, []).push(segment);
-    }
+    const byTopic = Map.groupBy(this.lru.segments.values(), ({ origin }) =>
+      JSON.stringify([origin.stream, origin.topic]),
+    );
     const topics = [...byTopic.values()].map((segments) => {
       const { stream, topic } = segments[0]!.origin;
       return { stream, topic, ...sizeOf(segments) };

@@ -24,6 +24,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { dirname, isAbsolute, join } from 'node:path';
+import { openDescriptor } from '../../core/open-descriptor.js';
 
 /** The code of all commands takes less than half of this. */
 export const CODE_FILE_BYTES_MAX = 8 * 1024 * 1024;
@@ -49,14 +50,10 @@ export function readCodeFile(path: string): Buffer | undefined {
   try {
     if (!isPrivateFolder(dirname(path))) return undefined;
     // Opening a named pipe would block.
-    const file = openSync(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
-    try {
-      const stats = fstatSync(file);
-      const isTrusted = stats.isFile() && stats.nlink === 1 && isPrivate(stats);
-      return isTrusted && stats.size <= CODE_FILE_BYTES_MAX ? readFileSync(file) : undefined;
-    } finally {
-      closeSync(file);
-    }
+    using opened = openDescriptor(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
+    const stats = fstatSync(opened.fd);
+    const isTrusted = stats.isFile() && stats.nlink === 1 && isPrivate(stats);
+    return isTrusted && stats.size <= CODE_FILE_BYTES_MAX ? readFileSync(opened.fd) : undefined;
   } catch {
     return undefined;
   }

@@ -9,7 +9,7 @@
  * - Nothing here parses a record, a filter or a page.
  */
 import { setMaxListeners } from 'node:events';
-import type { FairSemaphore, Permit } from '../admission/fair-semaphore.js';
+import type { FairSemaphore } from '../admission/fair-semaphore.js';
 import { SHED_RETRY_AFTER_S } from '../admission/loop-delay.js';
 import type { Definition } from '../catalog/catalog.js';
 import { type Problem, Refusal, refuse } from '../../core/error-codes.js';
@@ -203,10 +203,10 @@ export class Runner {
 
   /** Waits for a slot to upload a large body. Uploads have their own slots, as the request may then need scan slots. */
   async admitUpload({ shard, arrivedAtMs }: RequestContext, disconnected: AbortSignal): Promise<ScanSlot> {
-    const { admission, clock } = this.options;
+    const { admission } = this.options;
     const deadlineAtMs = this.waitEndsAtMs({ arrivedAtMs });
     const permit = await this.takePermit(admission.uploads, { shard, units: 1, deadlineAtMs }, disconnected);
-    return { shard, arrivedAtMs, release: () => void permit.release(clock.nowMs()) };
+    return { shard, arrivedAtMs, release: permit[Symbol.dispose] };
   }
 
   /**
@@ -214,17 +214,15 @@ export class Runner {
    * has no timeout, because the request's deadline is inside the body.
    */
   async parseBody(task: BodyTask, shard: string, disconnected: AbortSignal): Promise<unknown> {
-    const { admission, clock } = this.options;
+    const { admission } = this.options;
     const ask = { shard, units: 1, deadlineAtMs: Infinity };
-    const permit =
-      task.bytes.length > SHORT_PARSE_BYTES_MAX && (await this.takePermit(admission.largeBodies, ask, disconnected));
-    try {
-      const parse = (): Promise<Success<unknown>> => this.onTurn(task, shard, Infinity, disconnected);
-      const { ok: body } = await (permit ? collectingHeapGrowth(parse) : parse());
-      return disconnected.aborted ? refuseClientGone() : rebindToTaskBuffer(body, task);
-    } finally {
-      if (permit) permit.release(clock.nowMs());
-    }
+    using permit =
+      task.bytes.length > SHORT_PARSE_BYTES_MAX
+        ? await this.takePermit(admission.largeBodies, ask, disconnected)
+        : null;
+    const parse = (): Promise<Success<unknown>> => this.onTurn(task, shard, Infinity, disconnected);
+    const { ok: body } = await (permit ? collectingHeapGrowth(parse) : parse());
+    return disconnected.aborted ? refuseClientGone() : rebindToTaskBuffer(body, task);
   }
 
   /** Creates the counter of one request's body against `admission.inline_bytes_max`. The caller must release it. */
@@ -390,15 +388,11 @@ export class Runner {
 
   /** Runs a preview or diff (docs/contract/scan-protocol.md §2). Draining cancels it like a scan. */
   explain<Answer>(prepared: PreparedScan, job: ExplainJob, disconnected: AbortSignal): Promise<Explained<Answer>> {
-    const { admission, clock } = this.options;
+    const { admission } = this.options;
     const { shard, deadlineAtMs } = prepared;
     return this.cancellable(disconnected, async (deps, signals) => {
-      const permit = await this.takePermit(admission.tasks, { shard, units: 1, deadlineAtMs }, disconnected);
-      try {
-        return await runExplain<Answer>(prepared, deps, signals, job);
-      } finally {
-        permit.release(clock.nowMs());
-      }
+      using _ = await this.takePermit(admission.tasks, { shard, units: 1, deadlineAtMs }, disconnected);
+      return await runExplain<Answer>(prepared, deps, signals, job);
     });
   }
 
@@ -495,25 +489,21 @@ export class Runner {
     { shard, arrivedAtMs, rights }: TaskContext,
     signal: AbortSignal,
   ): Promise<T> {
-    const { admission, clock } = this.options;
+    const { admission } = this.options;
     const { name, fetched } = registry;
     this.shed(shard);
     const deadlineAtMs = this.waitEndsAtMs({ arrivedAtMs });
-    const permit = await this.takePermit(admission.tasks, { shard, units: 1, deadlineAtMs }, signal);
-    try {
-      const patience = { deadlineAtMs: this.defaultDeadlineAtMs(arrivedAtMs), signals: [signal, this.stopped] };
-      const named = { filters: [task.filter], schemas: task.schemas, isAllSent: true };
-      const ownSchemas = await checkNamedSchemas(named, rights, registry, patience);
-      const schemas = (await fetched?.complete(task.schemas, [task.filter], patience)) ?? task.schemas;
-      const met = metSchemas(fetched, TESTED_RECORDS, ownSchemas);
-      for (;;) {
-        const told = { ...task, schemas, registry: name, answers: met?.answers };
-        const { ok, wanted } = await this.onTurn<T>(told, shard, deadlineAtMs, signal);
-        if (met === undefined || wanted === undefined) return ok;
-        await met.fetch(wanted, patience);
-      }
-    } finally {
-      permit.release(clock.nowMs());
+    using _ = await this.takePermit(admission.tasks, { shard, units: 1, deadlineAtMs }, signal);
+    const patience = { deadlineAtMs: this.defaultDeadlineAtMs(arrivedAtMs), signals: [signal, this.stopped] };
+    const named = { filters: [task.filter], schemas: task.schemas, isAllSent: true };
+    const ownSchemas = await checkNamedSchemas(named, rights, registry, patience);
+    const schemas = (await fetched?.complete(task.schemas, [task.filter], patience)) ?? task.schemas;
+    const met = metSchemas(fetched, TESTED_RECORDS, ownSchemas);
+    for (;;) {
+      const told = { ...task, schemas, registry: name, answers: met?.answers };
+      const { ok, wanted } = await this.onTurn<T>(told, shard, deadlineAtMs, signal);
+      if (met === undefined || wanted === undefined) return ok;
+      await met.fetch(wanted, patience);
     }
   }
 
@@ -533,19 +523,16 @@ export class Runner {
 
   /** Waits for a turn and runs one task. Throws if the semaphore or the worker refuses. */
   async onTurn<T>(task: WorkerTask, shard: string, deadlineAtMs: number, signal: AbortSignal): Promise<Success<T>> {
-    const { admission, clock, pool } = this.options;
-    const turn = await this.takePermit(admission.turns, { shard, units: 1, deadlineAtMs }, signal);
-    try {
-      const reply = await pool.run<T>(task);
-      if ('problem' in reply) refuse(reply.problem.code, reply.problem.detail, reply.problem);
-      return reply;
-    } finally {
-      turn.release(clock.nowMs());
-    }
+    const { admission, pool } = this.options;
+    using _ = await this.takePermit(admission.turns, { shard, units: 1, deadlineAtMs }, signal);
+    const reply = await pool.run<T>(task);
+    if ('problem' in reply) refuse(reply.problem.code, reply.problem.detail, reply.problem);
+    return reply;
   }
 
   /** Waits for a permit. Throws if the semaphore refuses. */
-  private takePermit(semaphore: FairSemaphore, ask: PermitRequest, signal: AbortSignal): Promise<Permit> {
-    return acquireOrRefuse(semaphore, ask, this.options, signal);
+  private async takePermit(semaphore: FairSemaphore, ask: PermitRequest, signal: AbortSignal): Promise<Disposable> {
+    const permit = await acquireOrRefuse(semaphore, ask, this.options, signal);
+    return { [Symbol.dispose]: () => void permit.release(this.options.clock.nowMs()) };
   }
 }

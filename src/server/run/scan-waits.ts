@@ -10,13 +10,13 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { FairSemaphore } from '../admission/fair-semaphore.js';
 import type { Clock } from '../../core/clock.js';
-import { abortedBy } from './abort.js';
 import { refuseClientGone } from './acquire.js';
 import type { CallerLimits } from './caller-limits.js';
 import type { Logs } from './logs/logs.js';
 import type { ScanCaller, ScanQuery, ScanSlot } from './run-request.js';
 import type { FilterEnd, ScanEnd, ScanSink } from './sink.js';
 import type { PreparedScan } from './slice-driver.js';
+import { abortedBy } from '../../connectors/remote/aborted-by.js';
 
 /** The part of the `Runner` class that this file uses. */
 interface Runner {
@@ -71,23 +71,19 @@ export class ScanWaits {
     const room = this.#waitingBytes.take({ shard: slot.shard, units, nowMs, deadlineAtMs: nowMs }, () => undefined);
     if (room.state === 'refused') return slot;
     try {
-      const over = abortedBy([disconnected, runner.stopped], waitMs);
+      using over = abortedBy([disconnected, runner.stopped], waitMs);
       const ending = over.signal;
-      try {
-        while (!ending.aborted && runner.callers.mayWait(slot.callerId)) {
-          const end = await idleEnd(runner, query, { ...caller, arrivedAtMs: slot.arrivedAtMs }, disconnected);
-          if (end === undefined) break;
-          slot.release();
-          const log = runner.logs.of(place);
-          if (log.wait === undefined) await pause(POLL_MS, undefined, { signal: ending }).catch(() => undefined);
-          else {
-            await log.wait(place, new Map(others).set(place.partition_id, end), ending);
-            over.abort();
-          }
-          slot = (await runner.admit(slot.shard, clock.nowMs(), disconnected, slot.callerId)) ?? refuseClientGone();
+      while (!ending.aborted && runner.callers.mayWait(slot.callerId)) {
+        const end = await idleEnd(runner, query, { ...caller, arrivedAtMs: slot.arrivedAtMs }, disconnected);
+        if (end === undefined) break;
+        slot.release();
+        const log = runner.logs.of(place);
+        if (log.wait === undefined) await pause(POLL_MS, undefined, { signal: ending }).catch(() => undefined);
+        else {
+          await log.wait(place, new Map(others).set(place.partition_id, end), ending);
+          over.abort();
         }
-      } finally {
-        over.abort();
+        slot = (await runner.admit(slot.shard, clock.nowMs(), disconnected, slot.callerId)) ?? refuseClientGone();
       }
       return slot;
     } catch (thrown) {

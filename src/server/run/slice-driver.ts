@@ -38,7 +38,6 @@ import type { InlineBytes } from '../../engine/source/inline.js';
 import type { ChunkWanted, LogChunk } from '../../engine/source/log-chunk.js';
 import type { LogReading } from '../../connectors/remote/log-reading.js';
 import { packedForThread } from '../../api/msgpack.js';
-import { abortedBy } from './abort.js';
 import type { BodyMemory } from './body-memory.js';
 import { acquire } from './acquire.js';
 import { metSchemas, type OwnSchemas } from './fetched-schemas.js';
@@ -46,6 +45,7 @@ import type { PageBudget } from './page-budget.js';
 import type { Registries } from './registries.js';
 import type { RunMetrics } from './run-metrics.js';
 import type { ScanObserver } from './scan-observer.js';
+import { abortedBy } from '../../connectors/remote/aborted-by.js';
 
 /** A scan's spec, with what the main thread holds for it: its inline bytes, its connection and its caller's checks. */
 export interface PreparedScan {

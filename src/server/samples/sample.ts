@@ -10,7 +10,6 @@
  */
 import { PROCESS_CLOCK } from '../../core/clock.js';
 import { asRefusal, type Problem, Refusal, refuse } from '../../core/error-codes.js';
-import { abortedBy } from '../run/abort.js';
 import { refuseClientGone } from '../run/acquire.js';
 import type { Explained } from '../run/explain-run.js';
 import type { RequestContext, ScanCaller, ScanSlot } from '../run/run-request.js';
@@ -25,6 +24,7 @@ import type { RecordFault } from '../../engine/source/log-chunk.js';
 import type { FetchedLog } from '../../connectors/remote/log-reading.js';
 import type { Origin, RangeRead } from '../../api/preview.js';
 import type { PartitionProblem, PartitionRange } from './ranges.js';
+import { abortedBy } from '../../connectors/remote/aborted-by.js';
 
 /** Parts of a broker's log are fetched this many ahead, which hides the round trips. Each holds one small chunk. */
 const PARTS_AHEAD = 16;

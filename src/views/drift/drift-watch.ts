@@ -16,7 +16,6 @@ import { asRefusal, Refusal } from '../../core/error-codes.js';
 import * as limits from '../../core/limits/drift-limits.js';
 import { LOOKUP_ANSWER_MS_MAX } from '../../core/limits/status-limits.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
-import { abortedBy } from '../../server/run/abort.js';
 import type { DriftReply, SampledRecord, WatchedField } from '../tasks/drift/drift-task.js';
 import type { LogChunk } from '../../engine/source/log-chunk.js';
 import type { Range, TopicRanges } from '../../connectors/remote/remote-log.js';
@@ -27,6 +26,7 @@ import { driftMembersOf, WHY_WITHHELD } from './advice.js';
 import { DriftStore, nameOf } from './drift-store.js';
 import { bytesOf, driftKey, PartitionWatch } from './partition-watch.js';
 import { type RunTask, type WatchedFilter, WatchedFilters } from './watched-filters.js';
+import { abortedBy } from '../../connectors/remote/aborted-by.js';
 
 export interface DriftWatchOptions {
   readonly settings: Pick<KafkaProxySettings, 'stream' | 'drift_interval'>;

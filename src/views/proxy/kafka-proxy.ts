@@ -37,6 +37,7 @@ import { UserConnections } from './user-connections.js';
 import type { FindsLostViews } from './views/lost-views.js';
 import { PrivateBases } from './views/private-bases.js';
 import { type TopicSource, ViewRequests } from './views/view-requests.js';
+import { resolvedWithin } from '../../connectors/remote/resolved-within.js';
 
 const USE_OAUTHBEARER =
   "AWS_MSK_IAM signs the listener's host name, and MSK takes only its own. The client keeps its IAM identity with " +
@@ -203,10 +204,7 @@ export class KafkaProxy {
     clearInterval(this.checks);
     for (const socket of this.arriving) socket.destroy();
     for (const relay of this.relays.keys()) relay.drain();
-    let timer: NodeJS.Timeout | undefined;
-    const isOver = new Promise((resolve) => (timer = setTimeout(resolve, Math.min(graceMs, RELAY_DRAIN_MS_MAX))));
-    await Promise.race([Promise.all(this.relays.values()), isOver]);
-    clearTimeout(timer);
+    await resolvedWithin(Promise.all(this.relays.values()), Math.min(graceMs, RELAY_DRAIN_MS_MAX));
     for (const relay of this.relays.keys()) relay.end();
     this.context.guard.close();
     this.context.privateBases.close();

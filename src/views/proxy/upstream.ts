@@ -142,8 +142,7 @@ export class Upstream {
   private async dial(address: BrokerAddress): Promise<Attempt> {
     const { dial, replies } = this.context;
     this.options.disconnected.throwIfAborted();
-    let settle: () => void;
-    const settled = new Promise<void>((resolve) => (settle = resolve));
+    const { promise: settled, resolve: settle } = Promise.withResolvers<void>();
     const broker = new BrokerSocket({
       peer: 'broker',
       memory: replies,

@@ -29,11 +29,11 @@ import { namesOf } from '../../core/view-key.js';
 import type { ResolvedEntry } from '../../engine/scan/plan/plan-resolved.js';
 import type { Range } from '../../connectors/remote/remote-log.js';
 import type { LagProblem, ViewReader } from '../../api/group-status.js';
-import { abortedBy } from '../../server/run/abort.js';
 import { MatchCursor, type MatchFinder } from './match-cursor.js';
 import { MatchWalk, type WalkDeps } from './match-walk.js';
 import { toResolvedEntry, markAsPrivate } from '../../server/run/groups/policies.js';
 import { versionOf } from './gaps.js';
+import { abortedBy } from '../../connectors/remote/aborted-by.js';
 
 const TOO_MANY: LagProblem = {
   code: 'too_large',
@@ -219,7 +219,7 @@ export class MatchLag {
     const { open, clock, gaps } = this.#options;
     const searchMs = this.#refillBudget();
     const endsAtMs = clock.nowMs() + searchMs;
-    const ending = abortedBy([disconnected], searchMs + LOOKUP_ANSWER_MS_MAX);
+    using ending = abortedBy([disconnected], searchMs + LOOKUP_ANSWER_MS_MAX);
     const deps = {
       open,
       clock,
@@ -228,21 +228,17 @@ export class MatchLag {
       signal: ending.signal,
       noteFetch: (bytes: number) => this.#noteFetch(bytes),
     };
-    try {
-      const walks = walksOf(readers, deps);
-      await Promise.all(walks.map((walk) => walk.open()));
-      const queue = walks.filter(({ due }) => due !== undefined).sort((a, b) => a.due!.turn - b.due!.turn);
-      const work = async (): Promise<void> => {
-        while (queue.length > 0 && this.#bytesLeft > 0 && clock.nowMs() < endsAtMs && !ending.signal.aborted) {
-          const walk = queue.shift()!;
-          for (const next of [await walk.step(), walk]) if (next?.due !== undefined) queue.push(next);
-        }
-      };
-      await Promise.all(Array.from({ length: MATCH_FETCHES_AT_ONCE }, work));
-      for (const walk of walks) walk.catchUp();
-    } finally {
-      ending.abort();
-    }
+    const walks = walksOf(readers, deps);
+    await Promise.all(walks.map((walk) => walk.open()));
+    const queue = walks.filter(({ due }) => due !== undefined).sort((a, b) => a.due!.turn - b.due!.turn);
+    const work = async (): Promise<void> => {
+      while (queue.length > 0 && this.#bytesLeft > 0 && clock.nowMs() < endsAtMs && !ending.signal.aborted) {
+        const walk = queue.shift()!;
+        for (const next of [await walk.step(), walk]) if (next?.due !== undefined) queue.push(next);
+      }
+    };
+    await Promise.all(Array.from({ length: MATCH_FETCHES_AT_ONCE }, work));
+    for (const walk of walks) walk.catchUp();
   }
 
   /** Grants the bytes for the time since the last measurement, and returns how long this one may search. */

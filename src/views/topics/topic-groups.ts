@@ -2,6 +2,7 @@
 import type { TopicReaders } from '../../connectors/kafka/client/offset-lookup.js';
 import type { Commits } from '../../connectors/kafka/client/requests.js';
 import { furthestOffsetOf } from '../../connectors/kafka/floor.js';
+import { shortList } from '../../core/short-list.js';
 
 /** A message names this many groups, and counts the others. */
 const GROUPS_NAMED_MAX = 5;
@@ -18,6 +19,5 @@ export function groupsPastZeroIn({ commits }: TopicReaders, name: string): Map<s
 
 /** Such as "the groups audit, billing". */
 export function formatGroupList(groups: readonly string[]): string {
-  const more = groups.length > GROUPS_NAMED_MAX ? ` and ${groups.length - GROUPS_NAMED_MAX} more` : '';
-  return `the group${groups.length > 1 ? 's' : ''} ${groups.toSorted().slice(0, GROUPS_NAMED_MAX).join(', ')}${more}`;
+  return `the group${groups.length > 1 ? 's' : ''} ${shortList(groups.toSorted(), GROUPS_NAMED_MAX)}`;
 }

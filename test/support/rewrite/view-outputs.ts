@@ -74,7 +74,7 @@ export function viewOutputs(
       undefined,
       SECRETS,
     );
-    const { program, filters: rules, schemas: seen } = compiler.compiledFilters('', spec);
+    const { program, filters: rules, schemas: seen } = compiler.prepareFilters('', spec, () => false)!;
     const { limits } = compiler;
     const decoders = sharedDecoders(seen);
     const evaluatorOf = (one: LoweredFilter): Evaluator => new Evaluator(one, decoders(one), cachedRegexEngine);

@@ -30,13 +30,7 @@ export async function collectHints(
 }
 
 function hasDockerParts(file: string): boolean {
-  const source = openFile(file);
-  try {
-    const head = Buffer.allocUnsafe(Math.min(STEP_BYTES, source.length));
-    return (
-      isDockerLog(head.subarray(0, source.read(0, head, 0, head.length))) && mayHaveParts(source, 0, source.length)
-    );
-  } finally {
-    source.close();
-  }
+  using source = openFile(file);
+  const head = Buffer.allocUnsafe(Math.min(STEP_BYTES, source.length));
+  return isDockerLog(head.subarray(0, source.read(0, head, 0, head.length))) && mayHaveParts(source, 0, source.length);
 }

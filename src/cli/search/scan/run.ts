@@ -159,15 +159,9 @@ async function read(
   const readWhole = (): Promise<PageSink> => readOn(1, (engine, sink) => readToTheEnd(engine, query, sink));
   const [segment] = query.place.segments ?? [];
   if (segment?.format !== 'ndjson') return readWhole();
-  const source = openFile(file);
-  try {
-    // Spans are read with offsets from 0, so they wouldn't notice an offset above OFFSET_MAX.
-    if (source.length > OFFSET_MAX - Number(segment.base_offset ?? 0)) return await readWhole();
-    const threads = Math.min(threadsMax, 1 + Math.floor(source.length / BYTES_PER_THREAD));
-    return await readOn(threads, (engine, sink) =>
-      scanSpans(engine, { query, spans: lineSpans(source), threads }, sink),
-    );
-  } finally {
-    source.close();
-  }
+  using source = openFile(file);
+  // Spans are read with offsets from 0, so they wouldn't notice an offset above OFFSET_MAX.
+  if (source.length > OFFSET_MAX - Number(segment.base_offset ?? 0)) return await readWhole();
+  const threads = Math.min(threadsMax, 1 + Math.floor(source.length / BYTES_PER_THREAD));
+  return await readOn(threads, (engine, sink) => scanSpans(engine, { query, spans: lineSpans(source), threads }, sink));
 }

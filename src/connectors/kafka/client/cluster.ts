@@ -193,6 +193,10 @@ export class Cluster extends Retries {
     return this.connections.close();
   }
 
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
   private addClusterAdvice(fault: BrokerFault): BrokerFault {
     if (fault instanceof NeverReached) return new BrokerFault(`${fault.message}. ${fault.advice}`);
     return fault instanceof MissingRight ? new BrokerFault(fault.adviceIn(this.rightsKind), true) : fault;

@@ -2,8 +2,9 @@
 import { KAFKA_ERRORS } from '../protocol/error-codes.js';
 import type { Message } from '../protocol/fields.js';
 import * as messages from '../protocol/group-messages.js';
-import { BrokenMessage } from '../protocol/message-reader.js';
+import { ifReadable } from '../protocol/message-reader.js';
 import { type SendRequest, GROUP_LIST, withVersions } from './requests.js';
+import { bufferOf } from '../../../core/record/buffer-of.js';
 
 const DESCRIBE_GROUPS = withVersions(messages.DESCRIBE_GROUPS, 1, 2);
 const CONSUMER_GROUP_DESCRIBE = withVersions(messages.CONSUMER_GROUP_DESCRIBE, 0, 0);
@@ -56,10 +57,5 @@ export async function describeGroups(send: SendRequest, named?: readonly string[
 
 /** Returns undefined for malformed bytes. Clients write them, and the broker doesn't check them. */
 function tryToRead<Value>(message: Message<Value>, bytes: Uint8Array): Value | undefined {
-  try {
-    return message.read(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length), 0);
-  } catch (thrown) {
-    if (thrown instanceof BrokenMessage) return undefined;
-    throw thrown;
-  }
+  return ifReadable(() => message.read(bufferOf(bytes), 0));
 }

@@ -4,6 +4,7 @@
  * Invariant: lengths are checked against the remaining bytes, and counts against a limit, so a broken or hostile
  * message throws `BrokenMessage` before it can allocate memory.
  */
+import { unlessThrown } from '../../../core/unless-thrown.js';
 
 /**
  * A byte that isn't UTF-8 is read as U+FFFD, as Kafka reads it, and written again as three bytes. A message may grow by
@@ -104,10 +105,5 @@ export class MessageReader {
 
 /** Returns undefined if the message is broken. */
 export function ifReadable<Value>(read: () => Value): Value | undefined {
-  try {
-    return read();
-  } catch (thrown) {
-    if (thrown instanceof BrokenMessage) return undefined;
-    throw thrown;
-  }
+  return unlessThrown(read, BrokenMessage);
 }

@@ -12,6 +12,7 @@ import type { HeaderCodec } from '../../../core/codecs.js';
 import { Refusal } from '../../../core/error-codes.js';
 import { SCHEMA_WALKERS_MAX } from '../../../core/limits/schema-limits.js';
 import type { Path } from '../../../core/record/path.js';
+import { unlessThrown } from '../../../core/unless-thrown.js';
 import type { LoweredFilter } from '../ir.js';
 import { payloadReadsOf } from '../term-reads.js';
 import type { FamilySchema, ProgramDeps } from './deps.js';
@@ -106,10 +107,5 @@ export class SchemaWalks<Schema extends FamilySchema> {
 }
 
 function unlessRefused<Made>(make: () => Made): Made | null {
-  try {
-    return make();
-  } catch (thrown) {
-    if (thrown instanceof Refusal) return null;
-    throw thrown;
-  }
+  return unlessThrown(make, Refusal) ?? null;
 }

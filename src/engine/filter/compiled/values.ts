@@ -26,6 +26,8 @@ import {
   type Slots,
 } from '../../../core/record/slots.js';
 import type { ValueTape } from '../../../core/record/value-tape.js';
+import { bufferOf } from '../../../core/record/buffer-of.js';
+import { isAt } from '../../../core/record/is-at.js';
 import {
   CLASS_ARRAY,
   CLASS_BOOLEAN,
@@ -136,7 +138,7 @@ export function findLastMember(tape: ValueTape, texts: Texts, first: number, end
   for (let member = first; member < end; member = past[member]!) {
     members += 1;
     const bytes = texts.ofKey(tape, member);
-    if (texts.end - texts.start === utf8.length && isKey(utf8, bytes, texts.start)) found = member;
+    if (texts.end - texts.start === utf8.length && isAt(utf8, bytes, texts.start)) found = member;
   }
   if (wide === undefined && members >= WIDE_MEMBERS) wideObjects.set(first, { searches: 1, members: null });
   return found;
@@ -149,10 +151,13 @@ function lastMembers(tape: ValueTape, texts: Texts, first: number, end: number):
   if (kept) return kept;
   const members = new Map<string, number>();
   const { record } = texts;
-  const written = viewOf(record.bytes);
+  const written = bufferOf(record.bytes);
   for (let member = first; member < end; member = past[member]!) {
     const bytes = texts.ofKey(tape, member);
-    members.set((bytes === record.bytes ? written : viewOf(bytes)).toString('latin1', texts.start, texts.end), member);
+    members.set(
+      (bytes === record.bytes ? written : bufferOf(bytes)).toString('latin1', texts.start, texts.end),
+      member,
+    );
   }
   wideObjects.set(first, { searches: SEARCHES_MAX, members });
   return members;
@@ -187,15 +192,6 @@ function sparseIndexOf(tape: ValueTape, array: number): readonly number[] {
   }
   wideArrays.set(array, sparseIndex);
   return sparseIndex;
-}
-
-function viewOf(bytes: Uint8Array): Buffer {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
-}
-
-function isKey(key: Uint8Array, bytes: Uint8Array, start: number): boolean {
-  for (let at = 0; at < key.length; at++) if (key[at] !== bytes[start + at]) return false;
-  return true;
 }
 
 /** Tests the value that begins at a cell of the tape. */

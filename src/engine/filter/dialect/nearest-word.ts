@@ -1,5 +1,6 @@
 /** Suggests a correction for a misspelled word, for the "did you mean" part of a message. */
 import { suggestionClause } from '../../../core/suggestion.js';
+import { shortList } from '../../../core/short-list.js';
 import { shown } from './filter-reader.js';
 
 /** Limits on the number and length of candidates. With thousands of fields, a suggestion still takes only a few ms. */
@@ -34,9 +35,7 @@ export function nearestWord(given: string, words: readonly string[]): string | u
 export function nearKey(wanted: string, keys: readonly string[], written = (key: string) => key): string {
   const nearest = nearestWord(wanted, keys);
   if (nearest !== undefined) return suggestionClause(shown(written(nearest)));
-  const some = keys.slice(0, KEYS_SHOWN).map((key) => `\`${shown(written(key))}\``);
-  const more = keys.length > KEYS_SHOWN ? ` and ${keys.length - KEYS_SHOWN} more` : '';
-  return `it has ${some.join(', ')}${more}.`;
+  return `it has ${shortList(keys, KEYS_SHOWN, (key) => `\`${shown(written(key))}\``)}.`;
 }
 
 /** Returns the edit distance by optimal string alignment. */

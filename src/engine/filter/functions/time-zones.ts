@@ -1,5 +1,6 @@
 /** Computes a time zone's offset from UTC. Names are looked up in the time zone database that Node was built with. */
 import { addSurcharge } from './surcharge.js';
+import { unlessThrown } from '../../../core/unless-thrown.js';
 
 /** Work units (8 ns each) for getting a UTC offset that isn't cached, which takes 3 to 8 µs. */
 export const ZONE_OFFSET_WORK = 384;
@@ -110,13 +111,9 @@ function secondsIn(offset: string): number | undefined {
 
 function findNamedZone(timeZone: string): NamedZone | undefined {
   if (timeZone.length === 3 && !SHORT_NAME.test(timeZone)) return undefined;
-  try {
-    return namedZones.getOrInsertComputed(timeZone.toLowerCase(), () => ({
-      id: namedZones.size + 1,
-      format: new Intl.DateTimeFormat('en-US', { timeZone, timeZoneName: 'longOffset', year: 'numeric' }),
-    }));
-  } catch (thrown) {
-    if (thrown instanceof RangeError) return undefined;
-    throw thrown;
-  }
+  const create = (): NamedZone => ({
+    id: namedZones.size + 1,
+    format: new Intl.DateTimeFormat('en-US', { timeZone, timeZoneName: 'longOffset', year: 'numeric' }),
+  });
+  return unlessThrown(() => namedZones.getOrInsertComputed(timeZone.toLowerCase(), create), RangeError);
 }

@@ -56,6 +56,7 @@ import { type Datum, DatumReader } from './decode-by-schema.js';
 import { stepInto } from './evaluate-element.js';
 import type { Subject } from './evaluate-leaf.js';
 import { searchRecord } from './evaluate-search.js';
+import { utf8Text } from '../../segment/header-block.js';
 
 /** How much of a header block a filter needs (docs/contract/codecs.md §1). */
 export type HeaderNeed = 'all' | 'content_type' | 'nothing';
@@ -427,12 +428,7 @@ function withoutWindow(key: Uint8Array): Uint8Array {
 /** Raw bytes that are valid UTF-8 compare as text; other raw bytes are composite and stay bytes. */
 function headerSubject(header: HeaderValue | undefined): Subject {
   if (header?.kind !== 'raw') return header?.value;
-  try {
-    return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(header.value);
-  } catch (thrown) {
-    if (thrown instanceof TypeError) return header.value;
-    throw thrown;
-  }
+  return utf8Text(header.value) ?? header.value;
 }
 
 /** Builds the `metadata` object of a record from its headers (docs/contract/iii-filter.md §1). */

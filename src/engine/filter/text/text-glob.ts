@@ -13,6 +13,7 @@
  * lowercases the text.
  */
 import { refuse } from '../../../core/error-codes.js';
+import { isContinuation } from '../../../core/utf8.js';
 import { LiteralSearch, LOWER_ASCII, SAME_BYTES } from './text-search.js';
 
 /** The advice of every message about a backslash. */
@@ -170,10 +171,6 @@ function cutAtStars(pattern: string, caseInsensitive: boolean): GlobPart[] {
     part.push(...encoder.encode(caseInsensitive ? character.toLowerCase() : character));
   }
   return parts.map((part) => Uint16Array.from(part));
-}
-
-function isContinuation(byte: number): boolean {
-  return (byte & 0xc0) === 0x80;
 }
 
 /** Returns the position after the code point that starts at `at`. */

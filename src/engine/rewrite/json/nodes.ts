@@ -3,15 +3,13 @@ import { Refusal } from '../../../core/error-codes.js';
 import { type JsonDocument, readJson } from '../../../core/json/exact-json.js';
 import type { JsonNode } from '../../../core/json/json-node.js';
 import { NOT_REWRITABLE } from '../../../core/record/verdict.js';
+import { unlessThrown } from '../../../core/unless-thrown.js';
 import { RewriteFault } from '../fault.js';
 
 export function readSchema(text: string): JsonDocument {
-  try {
-    return readJson(text);
-  } catch (thrown) {
-    if (!(thrown instanceof Refusal)) throw thrown;
-    throw new RewriteFault(NOT_REWRITABLE, 'its schema is too large, or is not strict JSON');
-  }
+  const document = unlessThrown(() => readJson(text), Refusal);
+  if (document === undefined) throw new RewriteFault(NOT_REWRITABLE, 'its schema is too large, or is not strict JSON');
+  return document;
 }
 
 /** Returns an object's member. If the name is repeated, the last value wins. */

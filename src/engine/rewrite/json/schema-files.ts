@@ -3,6 +3,7 @@ import { type JsonForm, refTargets } from '../../codec/json-schema-refs.js';
 import type { JsonSchemaTexts } from '../../codec/schema-source.js';
 import type { JsonDocument } from '../../../core/json/exact-json.js';
 import type { JsonNode } from '../../../core/json/json-node.js';
+import { unlessThrown } from '../../../core/unless-thrown.js';
 import { RewriteFault } from '../fault.js';
 import { listIn, memberOf, readSchema, textIn, textsIn } from './nodes.js';
 
@@ -69,12 +70,7 @@ export class SchemaFiles {
 
 /** A reference that can't be read counts as missing. The schema itself may not need it. */
 function readable(name: string, text: string): { name: string; document: JsonDocument }[] {
-  try {
-    return [{ name, document: readSchema(text) }];
-  } catch (thrown) {
-    if (thrown instanceof RewriteFault) return [];
-    throw thrown;
-  }
+  return unlessThrown(() => [{ name, document: readSchema(text) }], RewriteFault) ?? [];
 }
 
 export function requiredBy(schemas: readonly JsonNode[]): Set<string> {

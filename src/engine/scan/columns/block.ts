@@ -13,6 +13,7 @@ import type { IdKind, SchemaName } from '../../codec/schema-source.js';
 import { BLOCK_ROWS_MAX } from './limits.js';
 import { decodeMsgpack, encodeMsgpack } from '../../../api/msgpack.js';
 import { isWellFormed, type PackedIntegers, unpackIntegers } from './packed-integers.js';
+import { unlessThrown } from '../../../core/unless-thrown.js';
 
 /** Part of every cache key. Increase it when this format changes, or when a reader or codec decodes differently. */
 export const BLOCK_FORMAT = 4;
@@ -71,12 +72,8 @@ export function encodeBlock(block: Block): Uint8Array {
 
 /** Returns undefined if the bytes aren't a block. The store has already checked them for damage. */
 export function decodeBlock(bytes: Uint8Array): Block | undefined {
-  try {
-    const block = decodeMsgpack(bytes) as Block;
-    return hasWholeParts(block) ? block : undefined;
-  } catch {
-    return undefined;
-  }
+  const block = unlessThrown(() => decodeMsgpack(bytes) as Block);
+  return block && unlessThrown(() => hasWholeParts(block)) ? block : undefined;
 }
 
 function hasWholeParts({ offsetSteps, positionSteps, frameLengths, columns }: Block): boolean {

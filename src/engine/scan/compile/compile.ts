@@ -202,7 +202,7 @@ export class ScanCompiler {
     );
   }
 
-  /** Like {@link prepare}, for {@link compiledFilters}. */
+  /** Like {@link prepare}, for the filters of a Kafka Fetch, which need no source, pages or continuation tokens. */
   prepareFilters(key: string, specBytes: SharedArrayBuffer, isSliceOver: () => boolean): CompiledFilterSet | undefined {
     const known = this.programs.getFetch(key);
     if (known !== undefined) return known;
@@ -232,11 +232,6 @@ export class ScanCompiler {
   /** Call it when a scan has ended. PERF: a cached spec would survive garbage collections, at a tenth of a small scan's cost. */
   forget(scanKey: string): void {
     this.scans.delete(scanKey);
-  }
-
-  /** Like {@link compiled}, for the filters of a Kafka Fetch, which need no source, pages or continuation tokens. */
-  compiledFilters(key: string, specBytes: SharedArrayBuffer): CompiledFilterSet {
-    return this.prepareFilters(key, specBytes, never)!;
   }
 
   /**

@@ -37,6 +37,7 @@ import { finishSteps, type Steps } from '../../../core/steps.js';
 import type { PathShape } from '../../codec/schema-shape.js';
 import type { KnownSchema } from '../../filter/dialect/known-schemas.js';
 import { RecentlyUsed } from '../../../core/recently-used.js';
+import { unlessThrown } from '../../../core/unless-thrown.js';
 import type { SchemaHashes } from '../columns/column-schemas.js';
 import type { SchemaSpec } from '../plan/spec.js';
 
@@ -257,14 +258,9 @@ export class SchemaCache {
 
   /** Compiles a schema of the registry that no filter lists. Returns undefined if that fails, or if it has no source. */
   compileFetched({ source, bytes, encryption }: RegistrySchema): KnownSchema | undefined {
-    try {
-      return source === null
-        ? undefined
-        : this.compile(schemaHash(source), { id: 0, source, bytes, ...(encryption && { encryption }) }, '');
-    } catch (thrown) {
-      if (thrown instanceof Refusal) return undefined;
-      throw thrown;
-    }
+    if (source === null) return undefined;
+    const spec = { id: 0, source, bytes, ...(encryption && { encryption }) };
+    return unlessThrown(() => this.compile(schemaHash(source), spec, ''), Refusal);
   }
 
   /** Compiles one registry schema. If that fails, the refusal's `field` points into the schema. */

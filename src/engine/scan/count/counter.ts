@@ -111,13 +111,10 @@ export class Counter implements MatchCounter {
     const intervalMs = intervalOf(timeUs, spec.everyMs!);
     if (intervalMs !== this.intervalMs) inInterval.clear();
     this.intervalMs = intervalMs;
-    let timed = inInterval.get(row);
-    if (timed === undefined) {
-      const values = spec.fields.length === 0 ? [] : rowOfText(row.text);
-      timed = this.run.combined.rowOf(withInterval(spec, timeUs, values));
-      inInterval.set(row, timed);
-    }
-    return timed;
+    const known = inInterval.get(row);
+    if (known !== undefined) return known;
+    const values = spec.fields.length === 0 ? [] : rowOfText(row.text);
+    return inInterval.getOrInsert(row, this.run.combined.rowOf(withInterval(spec, timeUs, values)));
   }
 
   private timeUsOf({ timestampHigh, timestampLow }: Frame): number {

@@ -1,6 +1,7 @@
 /** Lines have no times of their own, so `winnow grep` and searches of a command's files read them from a field. */
 import { stringOf, textAt } from '../../../core/json/text-at.js';
 import type { Path } from '../../../core/record/path.js';
+import { unlessThrown } from '../../../core/unless-thrown.js';
 import { type Nanos, parseTime, timeOfCount } from '../../filter/term-times.js';
 import type { LineTimes } from '../plan/spec.js';
 
@@ -42,12 +43,7 @@ export function timeUsAt(json: string | undefined, path: Path): number | undefin
 
 /** Returns a line's time as the timestamp of a record, which is 0 for none. The line may be malformed. */
 export function readLineTimestamp(line: Uint8Array, path: Path): number {
-  try {
-    return Math.max(timeUsAt(UTF8.decode(line), path) ?? 0, 0);
-  } catch (thrown) {
-    if (thrown instanceof SyntaxError) return 0;
-    throw thrown;
-  }
+  return Math.max(unlessThrown(() => timeUsAt(UTF8.decode(line), path), SyntaxError) ?? 0, 0);
 }
 
 /** Reads a JSON value. Returns microseconds since 1970, or undefined if it is no time. */

@@ -12,6 +12,7 @@ import { FILTER_TEXT_BYTES_MAX } from '../../../core/limits/limits.js';
 import { isSchemaStream } from '../../../core/schema-stream.js';
 import type { GivenOptions, ReadingOptions } from '../../../core/options/filter-options.js';
 import { takesOption } from '../../../core/options/option-scopes.js';
+import { unlessThrown } from '../../../core/unless-thrown.js';
 import { DEFAULT_DIALECT, dialectNamed, EXPRESSIONS } from '../../filter/dialect/dialects.js';
 import {
   LANGUAGE_OPTIONS,
@@ -110,23 +111,15 @@ export function followsRegistry({ filterOptions: options }: FilterTextSpec): boo
 export function namedSchemaIds({ filterOptions, text }: FilterTextSpec): readonly number[] {
   if (filterOptions !== undefined) return schemaIdsOf(filterOptions);
   if (!text.includes('"schema_refs"')) return [];
-  try {
-    const ids: unknown = JSON.parse(text).schema_refs;
-    return Array.isArray(ids) ? ids.filter((id) => Number.isInteger(id) && id >= 0 && id <= SCHEMA_ID_MAX) : [];
-  } catch {
-    return [];
-  }
+  const ids: unknown = unlessThrown(() => JSON.parse(text).schema_refs);
+  return Array.isArray(ids) ? ids.filter((id) => Number.isInteger(id) && id >= 0 && id <= SCHEMA_ID_MAX) : [];
 }
 
 /** Like `namedSchemaIds`, for `schema_stream`. Also parses a text with `\u00` escapes, which could spell that key. */
 export function namedSchemaStream({ filterOptions, text }: FilterTextSpec): string | undefined {
   if (filterOptions !== undefined || !/"schema_stream"|\\u00/.test(text)) return undefined;
-  try {
-    const { schema_stream: name, schema_refs: ids } = JSON.parse(text);
-    return isSchemaStream(name) && ids?.length > 0 ? name : undefined;
-  } catch {
-    return undefined;
-  }
+  const { schema_stream: name, schema_refs: ids } = unlessThrown(() => JSON.parse(text)) ?? {};
+  return isSchemaStream(name) && ids?.length > 0 ? name : undefined;
 }
 
 /** Plans a trivial filter that only decodes payloads: with these options, or else by detecting each one's format. */

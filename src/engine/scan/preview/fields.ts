@@ -153,7 +153,7 @@ class FieldsProgram extends ExplainingProgram {
   }
 }
 
-function isPending(datum: Datum | null): boolean {
+export function isPending(datum: Datum | null): boolean {
   return datum?.decoded.ok === false && datum.decoded.reason === SCHEMA_PENDING;
 }
 

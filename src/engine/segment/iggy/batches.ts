@@ -33,12 +33,13 @@ import {
   type ChecksumRule,
   FRAME_CORRUPT,
   FRAME_END,
-  FRAME_NEEDS_BYTES,
   FRAME_OK,
   FRAME_TORN,
   type FrameFault,
   type FrameStatus,
   type ReaderOptions,
+  needs,
+  corrupt,
 } from '../frame.js';
 import { readU53, ViewOfBytes } from '../little-endian.js';
 import { followsOn, judgeBroken, judgeChecksumMismatch, type RecordFinder } from './crash.js';
@@ -285,14 +286,4 @@ function isZero(view: DataView, start: number, end: number): boolean {
   let bits = 0;
   for (let at = start; at < end; at += 4) bits |= view.getUint32(at, true);
   return bits === 0;
-}
-
-function needs(batch: Batch, bytes: number): FrameStatus {
-  batch.needed = bytes;
-  return FRAME_NEEDS_BYTES;
-}
-
-function corrupt(batch: Batch, fault: FrameFault): FrameStatus {
-  batch.fault = fault;
-  return FRAME_CORRUPT;
 }

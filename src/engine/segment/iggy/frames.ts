@@ -29,10 +29,10 @@ import {
   FRAME_OK,
   FRAME_TORN,
   type Frame,
-  type FrameFault,
   type FrameReader,
   type FrameStatus,
   type ReaderOptions,
+  corrupt,
 } from '../frame.js';
 import { readU53, readU64, ViewOfBytes } from '../little-endian.js';
 import { isTime } from './layout.js';
@@ -147,11 +147,6 @@ export function checksOf({ verifyChecksums, isGapless, isReply }: ReaderOptions)
   if (isGapless === true) return CHECK_ALL;
   if (verifyChecksums) return CHECK_SET;
   return isReply === true ? CHECK_NONE : CHECK_SEAMS;
-}
-
-function corrupt(frame: Frame, fault: FrameFault): FrameStatus {
-  frame.fault = fault;
-  return FRAME_CORRUPT;
 }
 
 /** Makes a reader of `iggy` frames. */

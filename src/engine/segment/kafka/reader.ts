@@ -13,14 +13,14 @@ import { BATCH_BYTES_MAX, FRAME_BYTES_MAX, OFFSET_MAX } from '../../../core/limi
 import type { Batch, BatchDetails, BatchReader } from '../batch.js';
 import { crc32Of, crc32cOf } from '../checksum.js';
 import {
-  FRAME_CORRUPT,
   FRAME_END,
-  FRAME_NEEDS_BYTES,
   FRAME_OK,
   FRAME_TORN,
   type FrameFault,
   type FrameStatus,
   type ReaderOptions,
+  needs,
+  corrupt,
 } from '../frame.js';
 import { ViewOfBytes } from '../little-endian.js';
 import { BatchRecords } from './batch-records.js';
@@ -349,19 +349,9 @@ class KafkaReader implements BatchReader {
   }
 }
 
-function needs(batch: Batch, bytes: number): FrameStatus {
-  batch.needed = bytes;
-  return FRAME_NEEDS_BYTES;
-}
-
 /** Returns the status of a batch that looks half-written. Only zeros follow `end`. */
 function unfinished(bytes: Uint8Array, end: number, batch: Batch): FrameStatus {
   return hasWrongLength(bytes.subarray(batch.start, end)) ? corrupt(batch, 'length') : FRAME_TORN;
-}
-
-function corrupt(batch: Batch, fault: FrameFault): FrameStatus {
-  batch.fault = fault;
-  return FRAME_CORRUPT;
 }
 
 function isZero(bytes: Uint8Array, start: number, end: number): boolean {

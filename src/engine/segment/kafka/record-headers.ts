@@ -5,7 +5,7 @@
 import { copyChunk } from '../copy-chunk.js';
 import { FIELD_PREFIX_BYTES } from '../header-block.js';
 import { HEADER_KIND_CODES } from '../header-encode.js';
-import { readU32 } from '../little-endian.js';
+import { readU32, readNumber } from '../little-endian.js';
 import { isNullHeader } from '../plain-frame.js';
 import { varintBytes, writeVarint } from './varints.js';
 
@@ -76,7 +76,7 @@ export class RecordHeaders {
     const kind = frames[fieldAt]!;
     const length = readU32(frames, fieldAt + 1);
     this.#valueAt = fieldAt + FIELD_PREFIX_BYTES;
-    this.#number = isNumber(kind) ? String(numberAt(frames, this.#valueAt, length)) : '';
+    this.#number = isNumber(kind) ? String(readNumber(frames, this.#valueAt, length)) : '';
     if (this.#number === '') this.#valueLength = isNullHeader(kind, length) ? -1 : length;
     else this.#valueLength = this.#number.length;
     return this.#valueAt + length;
@@ -85,10 +85,4 @@ export class RecordHeaders {
 
 function isNumber(kind: number): boolean {
   return kind === HEADER_KIND_CODES.u8 || kind === HEADER_KIND_CODES.u16 || kind === HEADER_KIND_CODES.u32;
-}
-
-function numberAt(bytes: Uint8Array, at: number, length: number): number {
-  let value = 0;
-  for (let i = length - 1; i >= 0; i -= 1) value = value * 256 + bytes[at + i]!;
-  return value;
 }

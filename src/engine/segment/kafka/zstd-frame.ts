@@ -10,7 +10,7 @@
  * Node's releases differ on a truncated frame, a second frame and trailing bytes. Its streaming decoder also allocates
  * the window that a frame asks for, and forgets output beyond that window. None of this matters for an ordinary frame.
  */
-import { readU32 } from '../little-endian.js';
+import { readU32, readNumber } from '../little-endian.js';
 
 const MAGIC = 0xfd2f_b528;
 /** A skippable frame has this magic plus 0 to 15, a length of four bytes, and so many bytes. */
@@ -85,10 +85,4 @@ export function* frameFields(): Generator<number, boolean, number> {
 /** The bytes of the content size. */
 function sizeWidthOf(descriptor: number): number {
   return (descriptor & SINGLE_SEGMENT_BIT) === 0 && descriptor >> 6 === 0 ? 0 : 1 << (descriptor >> 6);
-}
-
-function readNumber(bytes: Uint8Array, at: number, width: number): number {
-  let value = 0;
-  for (let index = width - 1; index >= 0; index -= 1) value = value * 256 + bytes[at + index]!;
-  return value;
 }

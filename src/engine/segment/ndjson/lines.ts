@@ -12,7 +12,6 @@ import { Buffer } from 'node:buffer';
 import { FRAME_BYTES_MAX, OFFSET_MAX } from '../../../core/limits/limits.js';
 import {
   CHECK_NONE,
-  FRAME_CORRUPT,
   FRAME_END,
   FRAME_NEEDS_BYTES,
   FRAME_OK,
@@ -22,6 +21,7 @@ import {
   type FrameReader,
   type FrameStatus,
   type ReaderOptions,
+  corrupt,
 } from '../frame.js';
 import { isWholeObject } from './recognise.js';
 
@@ -152,9 +152,4 @@ function skipped(frame: Frame, next: number): FrameStatus {
   frame.next = next;
   frame.tornBytes = 0;
   return FRAME_SKIPPED;
-}
-
-function corrupt(frame: Frame, fault: 'length' | 'offset'): FrameStatus {
-  frame.fault = fault;
-  return FRAME_CORRUPT;
 }

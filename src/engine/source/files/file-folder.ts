@@ -33,15 +33,11 @@ export class FileFolder {
 
   /** Reads a whole file, or returns undefined if it doesn't exist. Refuses a file larger than `bytesMax`. */
   read(name: string, bytesMax: number): Uint8Array | undefined {
-    const source = this.#openLatest(name);
+    using source = this.#openLatest(name);
     if (source === undefined) return undefined;
-    try {
-      if (source.length > bytesMax) this.refuseFile(name, `has ${source.length} bytes, more than ${bytesMax}`);
-      const bytes = new Uint8Array(source.length);
-      return bytes.subarray(0, source.read(0, bytes, 0, bytes.length));
-    } finally {
-      source.close();
-    }
+    if (source.length > bytesMax) this.refuseFile(name, `has ${source.length} bytes, more than ${bytesMax}`);
+    const bytes = new Uint8Array(source.length);
+    return bytes.subarray(0, source.read(0, bytes, 0, bytes.length));
   }
 
   /** As {@link read}, as text. */

@@ -5,6 +5,7 @@
 import { realpathSync } from 'node:fs';
 import { basename, dirname, join, relative, sep } from 'node:path';
 import type { StoreRoot } from '../../../core/store-root.js';
+import { unlessThrown } from '../../../core/unless-thrown.js';
 import type { TopicName } from './listed-partition.js';
 
 export type StoreRoots = Readonly<Record<string, StoreRoot>>;
@@ -51,9 +52,5 @@ export function topicsAt(path: string, kafkaStream: string): TopicName[] {
 }
 
 export function realPathOf(path: string): string | undefined {
-  try {
-    return realpathSync.native(path);
-  } catch {
-    return undefined;
-  }
+  return unlessThrown(() => realpathSync.native(path));
 }

@@ -314,24 +314,20 @@ function partitionPath(store: OpenStore, layout: StoreLayout, folder: string, fi
 /** Returns the names of all entries in a folder. */
 function namesIn(path: string, field: string): string[] {
   const names: string[] = [];
-  const entries = attempt(field, () => opendirSync(path));
-  try {
-    for (;;) {
-      const entry = attempt(field, () => entries.readSync());
-      if (entry === null) return names;
-      if (names.length === PARTITION_ENTRIES_MAX) {
-        refuse(
-          'too_large',
-          `The partition's folder has too many entries (more than ${PARTITION_ENTRIES_MAX}). Use larger segments or shorter retention.`,
-          {
-            field,
-            limit: PARTITION_ENTRIES_MAX,
-          },
-        );
-      }
-      names.push(entry.name);
+  using entries = attempt(field, () => opendirSync(path));
+  for (;;) {
+    const entry = attempt(field, () => entries.readSync());
+    if (entry === null) return names;
+    if (names.length === PARTITION_ENTRIES_MAX) {
+      refuse(
+        'too_large',
+        `The partition's folder has too many entries (more than ${PARTITION_ENTRIES_MAX}). Use larger segments or shorter retention.`,
+        {
+          field,
+          limit: PARTITION_ENTRIES_MAX,
+        },
+      );
     }
-  } finally {
-    entries.closeSync();
+    names.push(entry.name);
   }
 }

@@ -70,17 +70,13 @@ function findStamp(
   const file = segments.findLast(({ baseOffset }) => baseOffset <= offset);
   if (file === undefined) return {};
   const name = fileNameOf(file.baseOffset);
-  const source = folder.open(name) ?? folder.refuseGone(name);
+  using source = folder.open(name) ?? folder.refuseGone(name);
   const reading = { source, isGapless, offset, baseOffset: file.baseOffset, isLast: file === segments.at(-1) };
-  try {
-    if (pause === undefined && 'position' in wanted && isStillThere(cursor, reading, wanted)) return { stamp: wanted };
-    const goesOn = pause !== undefined && source.isKnownAs(pause.file);
-    cursor.readAheadBytes = Infinity;
-    openAt(cursor, reading, goesOn ? pause.mark : startMark());
-    return readUpTo(cursor, reading, isOver);
-  } finally {
-    source.close();
-  }
+  if (pause === undefined && 'position' in wanted && isStillThere(cursor, reading, wanted)) return { stamp: wanted };
+  const goesOn = pause !== undefined && source.isKnownAs(pause.file);
+  cursor.readAheadBytes = Infinity;
+  openAt(cursor, reading, goesOn ? pause.mark : startMark());
+  return readUpTo(cursor, reading, isOver);
 }
 
 /** An open file, and the offset that is looked for in it. */

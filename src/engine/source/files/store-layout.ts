@@ -51,15 +51,11 @@ function holdsSegment(path: string): boolean {
 /** Returns up to `most` matching names from the folder's first STORE_ENTRIES_JUDGED entries. */
 function firstEntries(path: string, fits: (entry: Dirent) => boolean, most: number): string[] {
   const names: string[] = [];
-  const entries = opendirSync(path);
-  try {
-    for (let judged = 0; judged < STORE_ENTRIES_JUDGED && names.length < most; judged++) {
-      const entry = entries.readSync();
-      if (entry === null) break;
-      if (fits(entry)) names.push(entry.name);
-    }
-  } finally {
-    entries.closeSync();
+  using entries = opendirSync(path);
+  for (let judged = 0; judged < STORE_ENTRIES_JUDGED && names.length < most; judged++) {
+    const entry = entries.readSync();
+    if (entry === null) break;
+    if (fits(entry)) names.push(entry.name);
   }
   return names;
 }

@@ -19,13 +19,14 @@ import {
 import { join, sep } from 'node:path';
 import { bytesDigest } from '../../../core/digest.js';
 import { Refusal, refuse, type ErrorCode } from '../../../core/error-codes.js';
+import { unlessThrown } from '../../../core/unless-thrown.js';
 import type { OpenedBefore, SegmentSource, FileState } from '../segment-source.js';
 
 /**
  * Opens a file named on the command line, anywhere and through any link. Refuses like `Stores.open`, but the message
  * starts with `path` and there is no field.
  */
-export function openFile(path: string): SegmentSource {
+export function openFile(path: string): StoredSource {
   try {
     const real = attempt('', () => realpathSync.native(path));
     return openReal(real, '', () => true);
@@ -115,11 +116,7 @@ function checkOpened(
 
 /** Returns an open file's real path according to the operating system, or undefined if it can't tell. */
 function pathOfDescriptor(descriptor: number): string | undefined {
-  try {
-    return readlinkSync(`/proc/self/fd/${descriptor}`);
-  } catch {
-    return undefined;
-  }
+  return unlessThrown(() => readlinkSync(`/proc/self/fd/${descriptor}`));
 }
 
 /** The folder of a store, without links. */
@@ -213,7 +210,7 @@ export function attempt<T>(field: string, call: () => T): T {
 const HEAD_BYTES = 256;
 
 /** An open file of a store. Its descriptor is closed by `close`. */
-export class StoredSource implements SegmentSource {
+export class StoredSource implements SegmentSource, Disposable {
   length: number;
   readonly file: FileState;
   readonly resident = null;
@@ -268,6 +265,10 @@ export class StoredSource implements SegmentSource {
     if (this.#descriptor < 0) return;
     closeSync(this.#descriptor);
     this.#descriptor = -1;
+  }
+
+  [Symbol.dispose](): void {
+    this.close();
   }
 
   #readOnce(into: Uint8Array, at: number, length: number, position: number): number {

@@ -4,6 +4,8 @@
  *
  * Invariant: only one `write` runs at a time across all processes. It is atomic, and durable before it resolves.
  */
+import { Refusal } from '../../../core/error-codes.js';
+
 export type SqlValue = string | number | bigint | null;
 
 export type SqlRow = Readonly<Record<string, SqlValue>>;
@@ -41,4 +43,8 @@ export interface Database {
   /** For a database where DDL blocks readers. Waits briefly for running readers, and throws if one doesn't finish. */
   lockSchema?(sql: Sql): Promise<void>;
   close(): Promise<void>;
+}
+
+export function unavailable(why: string): Refusal {
+  return new Refusal({ code: 'catalog_unavailable', detail: `The catalog is not available: ${why}.` });
 }

@@ -2,6 +2,7 @@
 import pg from 'pg';
 import { Refusal } from '../../../core/error-codes.js';
 import { type TlsAdvice, tlsTrouble } from '../../../core/tls/diagnosis.js';
+import { unavailable } from './database.js';
 
 /** Error messages by SQLSTATE. */
 const FAULTS: readonly (readonly [RegExp, string])[] = [
@@ -37,10 +38,6 @@ export function refusalOf(thrown: unknown): unknown {
   return unavailable(
     FAULTS.find(([code]) => code.test(state))?.[1] ?? `PostgreSQL failed with SQLSTATE ${state}; check its log`,
   );
-}
-
-export function unavailable(why: string): Refusal {
-  return new Refusal({ code: 'catalog_unavailable', detail: `The catalog is not available: ${why}.` });
 }
 
 /** True if a connection that failed like this may work with TLS switched on or off. A bad certificate is final. */

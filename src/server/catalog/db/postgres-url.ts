@@ -12,6 +12,7 @@ import pg from 'pg';
 import { POSTGRES_LIMITS_MS, POSTGRES_LIMIT_MS_MAX } from '../../../core/limits/catalog-limits.js';
 import { refuse } from '../../../core/error-codes.js';
 import { isLoopback } from '../../../core/loopback.js';
+import { unlessThrown } from '../../../core/unless-thrown.js';
 
 /** One way to connect. */
 export interface ConnectAttempt {
@@ -155,11 +156,8 @@ function limitsOf(given: ReadonlyMap<string, string>): PostgresPlan['limitsMs'] 
 }
 
 function hostOf(connectionString: string): string {
-  try {
-    return new pg.Client({ connectionString }).host;
-  } catch {
-    return refuseUrl('is not a valid URL. Percent-encode special characters in its password');
-  }
+  const host = unlessThrown(() => new pg.Client({ connectionString }).host);
+  return host ?? refuseUrl('is not a valid URL. Percent-encode special characters in its password');
 }
 
 function refuseUrl(what: string): never {

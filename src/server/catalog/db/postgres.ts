@@ -13,11 +13,12 @@
 import type pg from 'pg';
 import { Refusal, refuse } from '../../../core/error-codes.js';
 import type { Database, Sql, SqlRow, SqlValue, Witness } from './database.js';
-import { refusalOf, unavailable } from './postgres-faults.js';
+import { refusalOf } from './postgres-faults.js';
 import { PostgresPool, type PostgresSession } from './postgres-pool.js';
 import { type FollowTls, planPostgres, type PostgresPlan } from './postgres-url.js';
 import { textOf } from '../rows.js';
 import { refuseClosed, withStatements, WriteQueue, type Writer } from './write-queue.js';
+import { unavailable } from './database.js';
 
 /** Read connections per process, plus one for writing. All replicas share the server's limit (100 by default). */
 const READERS_MAX = 7;

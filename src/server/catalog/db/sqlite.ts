@@ -15,11 +15,13 @@ import { dirname } from 'node:path';
 import { DatabaseSync, type StatementSync } from 'node:sqlite';
 import { pathToFileURL } from 'node:url';
 import { PROCESS_CLOCK } from '../../../core/clock.js';
-import { Refusal, refuse } from '../../../core/error-codes.js';
+import { refuse } from '../../../core/error-codes.js';
 import { RecentlyUsed } from '../../../core/recently-used.js';
+import { unlessThrown } from '../../../core/unless-thrown.js';
 import type { Database, Sql, SqlRow, SqlValue } from './database.js';
 import { type SqliteWitness, sqliteWitness } from './sqlite-witness.js';
 import { refuseClosed, withStatements, WriteQueue, type Writer } from './write-queue.js';
+import { unavailable } from './database.js';
 
 /** How long to wait for another process to unlock the file. */
 const BUSY_MS_MAX = 5_000;
@@ -199,12 +201,8 @@ class SqliteConnection implements Writer {
   }
 
   async rollback(): Promise<void> {
-    try {
-      this.#abandon();
-    } catch {
-      // The next `begin` retries the rollback and reports the error.
-      return;
-    }
+    // If it fails, the next `begin` retries the rollback and reports the error.
+    unlessThrown(() => this.#abandon());
   }
 
   async mark(): Promise<void> {
@@ -267,12 +265,8 @@ class SqliteConnection implements Writer {
 
 /** Returns a file's device and inode, or undefined if it can't be accessed. */
 function fileAt(path: string): string | undefined {
-  try {
-    const { dev, ino } = statSync(path, { bigint: true });
-    return `${dev}:${ino}`;
-  } catch {
-    return undefined;
-  }
+  const stats = unlessThrown(() => statSync(path, { bigint: true }));
+  return stats && `${stats.dev}:${stats.ino}`;
 }
 
 /** Throws `catalog_unavailable` if the file at `path` was deleted or replaced. */
@@ -345,8 +339,4 @@ const FAULTS: readonly (readonly [readonly CodeName[], string])[] = [
 function refusalOf(thrown: unknown): unknown {
   const fault = FAULTS.find(([names]) => hasCode(thrown, names));
   return fault === undefined ? thrown : unavailable(fault[1]);
-}
-
-function unavailable(why: string): Refusal {
-  return new Refusal({ code: 'catalog_unavailable', detail: `The catalog is not available: ${why}.` });
 }

@@ -6,10 +6,12 @@
  * - Every request is bounded in time and size.
  */
 import { createLocalJWKSet, type JSONWebKeySet } from 'jose';
-import { fetchWithTls, type HttpReply } from '../../../config/fetch-with-tls.js';
+import { fetchWithTls, readText } from '../../../config/fetch-with-tls.js';
 import { DISCOVERY_PATH, isProtectedUrl } from '../../../config/oidc-settings.js';
 import { HTTPS_ADVICE, tlsTrouble } from '../../../core/tls/diagnosis.js';
+import { tryParseJson } from '../../../core/json/is-json.js';
 import type { ProviderMetadata } from '../../../api/sign-in.js';
+import { abortedBy } from '../../../connectors/remote/aborted-by.js';
 
 /** Time for one document with its body. Providers serve both from a cache, and a caller may be waiting. */
 const ANSWER_MS_MAX = 4000;
@@ -80,40 +82,23 @@ export function isObject(value: unknown): value is Record<string, unknown> {
 }
 
 async function getObject(url: string, closed: AbortSignal): Promise<Record<string, unknown>> {
-  const ended = new AbortController();
-  const end = (): void => ended.abort();
-  const timer = setTimeout(end, ANSWER_MS_MAX);
-  closed.addEventListener('abort', end);
+  // Its end also frees the connection of a body that wasn't read.
+  using ended = abortedBy([closed], ANSWER_MS_MAX);
   try {
     closed.throwIfAborted();
     const headers = { accept: 'application/json, application/jwk-set+json' };
     const reply = await fetchWithTls(url, { headers, signal: ended.signal });
     if (reply.status !== 200) throw new ProviderFault(`answers ${url} with status ${reply.status}`);
-    const document: unknown = JSON.parse(await textOf(reply, url));
-    if (!isObject(document)) throw new SyntaxError();
+    const text = await readText(reply, DOCUMENT_BYTES_MAX);
+    if (text === undefined) throw new ProviderFault(`answers ${url} with over ${DOCUMENT_BYTES_MAX} bytes`);
+    const document = tryParseJson(text);
+    if (!isObject(document)) throw new ProviderFault(`answers ${url} with no JSON object`);
     return document;
   } catch (thrown) {
     if (thrown instanceof ProviderFault) throw thrown;
-    if (thrown instanceof SyntaxError) throw new ProviderFault(`answers ${url} with no JSON object`);
     const trouble = tlsTrouble(thrown, HTTPS_ADVICE);
     if (ended.signal.aborted && !trouble) throw new ProviderFault(`doesn't answer ${url} within ${ANSWER_MS_MAX} ms`);
     const { code = 'network error' } = ((thrown as Error).cause ?? thrown) as NodeJS.ErrnoException;
     throw new ProviderFault(trouble?.text ?? `can't be reached at ${url} (${code})`);
-  } finally {
-    clearTimeout(timer);
-    closed.removeEventListener('abort', end);
-    // Frees the connection of a body that wasn't read.
-    end();
   }
-}
-
-async function textOf({ body }: HttpReply, url: string): Promise<string> {
-  const chunks: Uint8Array[] = [];
-  let bytes = 0;
-  for await (const chunk of body ?? []) {
-    bytes += chunk.length;
-    if (bytes > DOCUMENT_BYTES_MAX) throw new ProviderFault(`answers ${url} with over ${DOCUMENT_BYTES_MAX} bytes`);
-    chunks.push(chunk);
-  }
-  return Buffer.concat(chunks).toString();
 }

@@ -12,6 +12,7 @@ import type { Caller } from '../../../core/access/caller.js';
 import { boundedName } from '../../../core/bounded-name.js';
 import type { WallClock } from '../../../core/clock.js';
 import { Refusal, refuse } from '../../../core/error-codes.js';
+import { unlessThrown } from '../../../core/unless-thrown.js';
 import { isObject } from './discovery.js';
 import type { IdentityProvider } from './identity-provider.js';
 import { NAME_LENGTH_MAX } from './tokens.js';
@@ -50,11 +51,7 @@ export function isMember(caller: Caller): caller is Member {
 
 /** True if the unverified token claims this issuer. The claim only decides which keys must verify the token. */
 export function namesIssuer(token: string, issuer: string): boolean {
-  try {
-    return decodeJwt(token).iss === issuer;
-  } catch {
-    return false;
-  }
+  return unlessThrown(() => decodeJwt(token).iss) === issuer;
 }
 
 /** Verifies a token and returns its sender. Throws `unauthenticated`, or `unavailable` if the keys can't be fetched. */

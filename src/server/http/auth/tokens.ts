@@ -29,6 +29,7 @@ import { ACTIONS, type Permission, permissionOn } from '../../../core/access/per
 import { boundedName } from '../../../core/bounded-name.js';
 import type { WallClock } from '../../../core/clock.js';
 import { Refusal, refuse } from '../../../core/error-codes.js';
+import { tryParseJson } from '../../../core/json/is-json.js';
 
 /** The `auth.jwt_*` settings. */
 export type JwtSettings = NonNullable<Config['auth']['jwt']>;
@@ -242,13 +243,8 @@ function findMissingProperty(jwk: Record<string, unknown>, algorithm: JwtSetting
 
 /** Parses a JWK set. Returns an error message if the text isn't one. */
 function jwksIn(text: string): Record<string, unknown>[] | string {
-  let read: unknown;
-  try {
-    read = JSON.parse(text);
-  } catch {
-    // The parser's message quotes the text, which may hold a secret.
-    return 'the JWK set is not valid JSON';
-  }
+  const read = tryParseJson(text);
+  if (read === undefined) return 'the JWK set is not valid JSON';
   const keys: unknown = (read as { readonly keys?: unknown }).keys;
   if (!Array.isArray(keys) || !keys.every((key) => typeof key === 'object' && key !== null)) {
     return 'a JWK set must have the form {"keys": [ … ]}';

@@ -7,7 +7,6 @@ import { topicAccess } from '../../../core/access/scan-access.js';
 import { isAllowed, refuse } from '../../../core/error-codes.js';
 import { DEADLINE_MS_DEFAULT } from '../../../core/limits/limits.js';
 import { planSource } from '../../../engine/scan/plan/plan.js';
-import { abortedBy } from '../../run/abort.js';
 import { acquire } from '../../run/acquire.js';
 import type { ChannelScope } from '../../run/channel/channel-scope.js';
 import { Channel } from '../../run/channel/channel.js';
@@ -16,6 +15,7 @@ import { type AccessCheck, ChannelSocket } from '../channel-socket.js';
 import { type Query, route, type Route, type RouteCall } from '../route.js';
 import type { RequestTrace } from '../trace.js';
 import { CHANNEL_PATH, headOf } from '../upgrades.js';
+import { abortedBy } from '../../../connectors/remote/aborted-by.js';
 
 export const CHANNEL: Route = route({
   id: 'openChannel',

@@ -8,6 +8,7 @@
 import { sharedCopyOf } from '../../../core/copy-bytes.js';
 import { type Problem, Refusal, refuse } from '../../../core/error-codes.js';
 import { SMALL_BODY_BYTES_MAX } from '../../../core/limits/service-limits.js';
+import { unlessThrown } from '../../../core/unless-thrown.js';
 import { checkOneMember } from '../../../engine/body/batch.js';
 import { type BodyTask, runBodyTask } from '../../../engine/body/body.js';
 import { looksLikeOtherEncoding } from '../../../engine/body/other-encoding.js';
@@ -169,11 +170,7 @@ function planSentFilter(add: AddedFilter): ChannelFilter {
 
 /** For a dialect that has its options inside the filter. A mistake in the text is left for the worker to find. */
 function stopsByItsText(text: string): boolean {
-  try {
-    return text.includes('"stop"') && JSON.parse(text).fault_policy === 'stop';
-  } catch {
-    return false;
-  }
+  return text.includes('"stop"') && unlessThrown(() => JSON.parse(text).fault_policy) === 'stop';
 }
 
 function namesSchemas(filter: ChannelFilter): boolean {

@@ -35,6 +35,7 @@ import { ProgramsByTopic } from './topic-programs.js';
 import { type SchedulerOptions, TaskScheduler } from './task-scheduler.js';
 import { ViewPasses } from './view-passes.js';
 import { WorkerLosses } from './worker-losses.js';
+import { resolvedWithin } from '../../../connectors/remote/resolved-within.js';
 
 export interface FetchFilterOptions extends SchedulerOptions, Pick<Registry, 'fetched'> {
   /** The memory for results that wait for their readers. */
@@ -131,8 +132,7 @@ export class FetchFilter implements FiltersFetches {
         continue;
       }
       await this.scheduler.take(`filter ${owners[0]!.filter.serial}`, disconnected, () => {
-        let endTask!: () => void;
-        const ended = new Promise<void>((resolve) => (endTask = resolve));
+        const { promise: ended, resolve: endTask } = Promise.withResolvers<void>();
         // Other fetches may have done the work during the wait for a worker.
         return this.runOwners(this.nextWork(unfinished, endsAtMs).owners, unfinished, ended).finally(endTask);
       });
@@ -145,9 +145,7 @@ export class FetchFilter implements FiltersFetches {
   private async waitFor(awaited: Promise<void> | undefined, endsAtMs: number): Promise<void> {
     if (awaited === undefined) return;
     const leftMs = endsAtMs - this.options.clock.nowMs();
-    let timer: NodeJS.Timeout | undefined;
-    const isLate = new Promise((resolve) => (timer = setTimeout(resolve, leftMs > 0 ? leftMs : SCHEMA_WAIT_MS)));
-    await Promise.race([awaited, isLate]).finally(() => clearTimeout(timer));
+    await resolvedWithin(awaited, leftMs > 0 ? leftMs : SCHEMA_WAIT_MS);
   }
 
   /** Removes the runs that are done. Says what the others need. */

@@ -15,6 +15,7 @@ import type { MetSchemas } from '../../../server/run/fetched-schemas.js';
 import type { SchemaName } from '../../tasks/fetch/fetch-task.js';
 import type { FilterRun } from './filter-run.js';
 import { SchemaLookup } from './schema-lookup.js';
+import { resolvedWithin } from '../../../connectors/remote/resolved-within.js';
 
 const NOT_YET: Problem = { code: 'unavailable', detail: "The schema registry hasn't answered yet." };
 
@@ -37,13 +38,8 @@ export class SchemaLookups {
     const schemaLookup = new SchemaLookup(run.next, names, met, this.#clock);
     schemaLookup.problem = NOT_YET;
     const isPatient = this.#clock.nowMs() >= this.#impatientUntilMs;
-    let timer: NodeJS.Timeout | undefined;
     // Even a timeout of 0 leaves time for an answer from the cache.
-    await Promise.race([
-      schemaLookup.ask(),
-      new Promise((resolve) => (timer = setTimeout(resolve, isPatient ? SCHEMA_WAIT_MS : 0))),
-    ]);
-    clearTimeout(timer);
+    await resolvedWithin(schemaLookup.ask(), isPatient ? SCHEMA_WAIT_MS : 0);
     if (isPatient && schemaLookup.problem === NOT_YET) this.#impatientUntilMs = this.#clock.nowMs() + PAUSE_MS;
     return schemaLookup;
   }

@@ -21,6 +21,7 @@ import {
 } from '../../../connectors/kafka/client/view-topics.js';
 import { KAFKA_ERRORS } from '../../../connectors/kafka/protocol/error-codes.js';
 import { LOST_VIEW_LIMITS, TOPIC_NAME_CHARACTERS_MAX, TOPIC_NAMES_MAX } from '../limits.js';
+import { resolvedWithin } from '../../../connectors/remote/resolved-within.js';
 
 const { trustedMs, deniedTrustedMs, shortWaitMs, longWaitMs } = LOST_VIEW_LIMITS;
 
@@ -89,11 +90,7 @@ export class LostViews {
     const awaited = [...findings.values()].flatMap(({ pendingCheck, isLost }) =>
       pendingCheck && !isLost ? [pendingCheck] : [],
     );
-    if (awaited.length > 0) {
-      let timer: NodeJS.Timeout | undefined;
-      await Promise.race([Promise.all(awaited), new Promise((resolve) => (timer = setTimeout(resolve, waitMs)))]);
-      clearTimeout(timer);
-    }
+    if (awaited.length > 0) await resolvedWithin(Promise.all(awaited), waitMs);
     return this.known(names);
   }
 

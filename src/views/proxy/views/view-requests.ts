@@ -17,6 +17,7 @@ import { refuseUnlocking } from './lock-edits.js';
 import { answerOffsetsFromBases } from './offsets.js';
 import type { showBases } from './partitions.js';
 import { type Refused, type refuseProduce, viewsWritten } from './refusals.js';
+import { resolvedWithin } from '../../../connectors/remote/resolved-within.js';
 
 export type TopicSource = Pick<Policies, 'confirmation' | 'kafkaTopics' | 'lastKafkaTopics'>;
 
@@ -87,9 +88,7 @@ export class ViewRequests {
   /** The catalog's answer if that comes soon, or else the last one. */
   async recent(): Promise<KafkaTopics | undefined> {
     if (this.grace?.isServing === true) return this.source.lastKafkaTopics(this.stream);
-    let timer: NodeJS.Timeout | undefined;
-    const isLate = new Promise<undefined>((resolve) => (timer = setTimeout(resolve, VIEWS_CONFIRM_MS_MAX, undefined)));
-    const confirmed = await Promise.race([this.confirmed(), isLate]).finally(() => clearTimeout(timer));
+    const confirmed = await resolvedWithin(this.confirmed(), VIEWS_CONFIRM_MS_MAX);
     return confirmed ?? this.source.lastKafkaTopics(this.stream);
   }
 }

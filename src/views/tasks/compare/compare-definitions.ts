@@ -13,6 +13,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { takesSchemas } from '../../../core/codecs.js';
 import { Refusal } from '../../../core/error-codes.js';
 import { tableFormOf } from '../../../core/options/filter-options.js';
+import { unlessThrown } from '../../../core/unless-thrown.js';
 import { type Gain, plainGain } from '../../../api/view-gain.js';
 import { implies, matchesEverything } from '../../../engine/filter/advice/implication.js';
 import { compileFilter } from '../../../engine/filter/dialect/dialects.js';
@@ -74,14 +75,11 @@ export function compareDefinitions(task: CompareTask, deps: CompareDeps): Gain[]
 function compiled(definition: ComparedDefinition, regex: RegexEngine): Compiled | undefined {
   const { filter } = definition;
   const { dialect, text, filterOptions, expectDigest } = filter;
-  try {
-    const options = { strict: false, regex, ...(filterOptions && { filterOptions }) };
+  const options = { strict: false, regex, ...(filterOptions && { filterOptions }) };
+  return unlessThrown(() => {
     const { lowered, digest } = compileFilter(dialect, text, options);
     return digest === expectDigest ? { ...definition, lowered, paths: pathsOf(filter) } : undefined;
-  } catch (thrown) {
-    if (thrown instanceof Refusal) return undefined;
-    throw thrown;
-  }
+  }, Refusal);
 }
 
 function recordGains(before: Compiled, after: Compiled, { regex, hasSchemas }: CompareDeps): Gain[] {

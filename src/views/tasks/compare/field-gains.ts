@@ -12,6 +12,7 @@
  */
 import { type Gain, type GainKind, plainGain } from '../../../api/view-gain.js';
 import { WorkBudget } from '../../../core/work-budget.js';
+import { shortList } from '../../../core/short-list.js';
 import type { FieldRule, RecordPart, RecordRules } from '../../../engine/rewrite/field-rule.js';
 import { type NamePart, type NameState, OTHER_NUMBER, OTHER_WORD } from '../../../engine/rewrite/flattened-names.js';
 import { EVERY_KEY, isName, type ListName, type Step } from '../../../engine/rewrite/listed-path.js';
@@ -130,8 +131,7 @@ function isAnyKept(paths: readonly RecordPath[], part: RecordPart): boolean {
 
 function gainOf(kind: GainKind, paths: readonly string[], words: (names: string) => string): Gain[] {
   if (paths.length === 0) return [];
-  const more = paths.length > PATHS_NAMED_MAX ? ` and ${paths.length - PATHS_NAMED_MAX} more` : '';
-  const text = words(`: ${paths.slice(0, PATHS_NAMED_MAX).join(', ')}${more}`);
+  const text = words(`: ${shortList(paths, PATHS_NAMED_MAX)}`);
   return [{ kind, paths, text, discreetText: words('') }];
 }
 

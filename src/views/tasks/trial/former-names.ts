@@ -9,6 +9,7 @@
 import { compileSchema, messagesOf, type WriterSchema } from '../../../engine/codec/codecs.js';
 import { Refusal } from '../../../core/error-codes.js';
 import { DEPTH_MAX } from '../../../core/limits/limits.js';
+import { unlessThrown } from '../../../core/unless-thrown.js';
 import type { FieldRule, RecordPart, RecordRules } from '../../../engine/rewrite/field-rule.js';
 import { ANY_DEPTH, EVERY_KEY, inLowerCase, isName, type Step } from '../../../engine/rewrite/listed-path.js';
 import { listedText, type RecordPath } from '../../../engine/scan/plan/field-lists.js';
@@ -281,15 +282,10 @@ function messageName(schema: WriterSchema): string {
 function versionsLike(schema: WriterSchema, { schema: latest, earlier }: SubjectSchemas): WriterSchema[] {
   const isAlone = (one: WriterSchema): boolean => one.family === 'avro' || one.messages.length === 1;
   return [latest, ...(earlier?.schemas ?? [])].flatMap((version) => {
-    try {
-      const other = version?.source && compileSchema(version.source);
-      if (other?.family !== schema.family) return [];
-      const named = messagesOf(other).find((message) => messageName(message) === messageName(schema));
-      return named ?? (isAlone(schema) && isAlone(other) ? other : []);
-    } catch (thrown) {
-      if (!(thrown instanceof Refusal)) throw thrown;
-      // No record of a schema that doesn't compile is delivered.
-      return [];
-    }
+    // No record of a schema that doesn't compile is delivered.
+    const other = unlessThrown(() => version?.source && compileSchema(version.source), Refusal);
+    if (other?.family !== schema.family) return [];
+    const named = messagesOf(other).find((message) => messageName(message) === messageName(schema));
+    return named ?? (isAlone(schema) && isAlone(other) ? other : []);
   });
 }

@@ -10,6 +10,7 @@
  */
 import { LISTED_PATHS_MAX } from '../../../core/limits/rewrite-limits.js';
 import { Refusal } from '../../../core/error-codes.js';
+import { unlessThrown } from '../../../core/unless-thrown.js';
 import type { Finding } from '../../../api/filter-request.js';
 import { mistake } from '../../../api/findings.js';
 import type { RecordPart } from '../../../engine/rewrite/field-rule.js';
@@ -128,12 +129,7 @@ export function keepListFindings(found: TrialFound, paths: readonly RecordPath[]
 }
 
 function isValid(keep: readonly string[]): boolean {
-  try {
-    return pathsOf({ keep }).length > 0;
-  } catch (thrown) {
-    if (thrown instanceof Refusal) return false;
-    throw thrown;
-  }
+  return unlessThrown(() => pathsOf({ keep }).length > 0, Refusal) ?? false;
 }
 
 class ListWriter {

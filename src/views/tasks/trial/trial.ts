@@ -60,6 +60,7 @@ import { likelyType, schemaTree } from './schema-tree.js';
 import { trialFindings } from './trial-findings.js';
 import type { TrialFound, TrialTask } from './trial-task.js';
 import { noteTypeHeaders } from './type-headers.js';
+import { isPending } from '../../../engine/scan/preview/fields.js';
 
 /** A binary key can look as if it began with a schema id. After this many registry lookups, keys stay undecoded. */
 const KEY_LOOKUPS_MAX = 16;
@@ -361,8 +362,4 @@ function nothingFound(paths: readonly RecordPath[], { latest, ofKeys, isPrivate 
     keyLookups: 0,
     records: [],
   };
-}
-
-function isPending(datum: Datum | null): boolean {
-  return datum?.decoded.ok === false && datum.decoded.reason === SCHEMA_PENDING;
 }

@@ -14,7 +14,7 @@ function programOf(compiler: ScanCompiler, ...patterns: string[]): unknown {
   const packed = packedForThread({ filters, schemas: [] });
   const spec = new SharedArrayBuffer(packed.length);
   new Uint8Array(spec).set(packed);
-  return compiler.compiledFilters(patterns.join(), spec).program;
+  return compiler.prepareFilters(patterns.join(), spec, () => false)!.program;
 }
 
 it('a program that no longer runs gives way to new ones, and one that runs stays', () => {

@@ -68,7 +68,7 @@ describe('single filters', () => {
   it('scans and the Kafka proxy share them', () => {
     const { compile, compiler } = newWorker();
     const spec = specOf(['a == 1']);
-    compiler.compiledFilters('fetch', packed({ filters: spec.filters, schemas: [] }));
+    compiler.prepareFilters('fetch', packed({ filters: spec.filters, schemas: [] }), () => false)!;
     expect(compile(spec).compiled).toBe(0);
   });
 

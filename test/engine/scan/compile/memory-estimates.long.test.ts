@@ -49,7 +49,7 @@ it.each(KINDS)('the estimate for filters with %s is near their memory', { timeou
   const { compiler } = newRunner();
   function estimateAfterRun(key: string, filters: FilterSpec[]): number {
     const spec = { filters, schemas: [] };
-    const { program, filters: compiled } = compiler.compiledFilters(key, packed(spec));
+    const { program, filters: compiled } = compiler.prepareFilters(key, packed(spec), () => false)!;
     filters.forEach((_filter, i) => program.setActive(i, true));
     program.begin(RECORD, 0, RECORD.length, 0, 0);
     program.select();
@@ -67,7 +67,7 @@ it.each(KINDS)('the estimate for filters with %s is near their memory', { timeou
   const estimate = estimateAfterRun('measured', times(count, filterOf));
   const ratio = (usedBytes() - before) / estimate;
   // This also keeps the compiler alive until here.
-  expect(compiler.compiledFilters('measured', new SharedArrayBuffer(0)).filters).toHaveLength(count);
+  expect(compiler.prepareFilters('measured', new SharedArrayBuffer(0), () => false)!.filters).toHaveLength(count);
   expect(ratio).toBeGreaterThan(0.5);
   expect(ratio).toBeLessThan(1.5);
 });

@@ -140,9 +140,9 @@ it('a worker parses only the filter that joins, and forgets the program that it 
   for (let tenant = 0; tenant < 10; tenant++) {
     shared.add(await planned.plan(stage.group(`tenant == ${tenant}`), Infinity, new AbortController().signal));
     const { scanKey, spec } = shared.programFor([...shared.members], 0).program;
-    versions.push({ scanKey, spec, compiled: compiler.compiledFilters(scanKey, spec) });
+    versions.push({ scanKey, spec, compiled: compiler.prepareFilters(scanKey, spec, () => false)! });
   }
   expect(parses).toHaveBeenCalledTimes(10);
-  const isKept = ({ scanKey, spec, compiled }) => compiler.compiledFilters(scanKey, spec) === compiled;
+  const isKept = ({ scanKey, spec, compiled }) => compiler.prepareFilters(scanKey, spec, () => false) === compiled;
   expect([versions[9], versions[8]].map(isKept)).toEqual([true, false]);
 });

@@ -25,7 +25,7 @@ function newWorker() {
     return { policy: { revision: { filter_id: 1, revision: ++revision } }, definition, view: 'matches' };
   };
   return {
-    compile: ({ scanKey, spec }) => runner.compiler.compiledFilters(scanKey, spec),
+    compile: ({ scanKey, spec }) => runner.compiler.prepareFilters(scanKey, spec, () => false)!,
     /** Returns a program of new revisions. Their default texts differ, so a worker parses them one by one. */
     async programOf(count: number, more = {}) {
       const plan = () =>

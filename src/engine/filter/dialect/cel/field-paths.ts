@@ -2,6 +2,7 @@
 import { Refusal } from '../../../../core/error-codes.js';
 import type { InnerPath, NestedField, Path } from '../../../../core/record/path.js';
 import { refuseIn } from '../../../../core/text-place.js';
+import { unlessThrown } from '../../../../core/unless-thrown.js';
 import { parseCel } from './parse.js';
 import { type CelNode, pathOf } from './tree.js';
 
@@ -18,12 +19,7 @@ export function nestedFieldOf(text: string): NestedField | undefined {
 }
 
 function parsed(text: string): NestedField | undefined {
-  try {
-    return fieldIn(parseCel(text, refuseIn(text)));
-  } catch (thrown) {
-    if (thrown instanceof Refusal) return undefined;
-    throw thrown;
-  }
+  return unlessThrown(() => fieldIn(parseCel(text, refuseIn(text))), Refusal);
 }
 
 function fieldIn(node: CelNode): NestedField | undefined {

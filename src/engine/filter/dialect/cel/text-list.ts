@@ -5,6 +5,7 @@
 import { isWellFormed } from '../../../../core/json/json-node.js';
 import { SEARCH_TEXTS_MAX } from '../../../../core/limits/expression-limits.js';
 import type { RefuseAt } from '../../../../core/text-place.js';
+import { tryParseJson } from '../../../../core/json/is-json.js';
 import { type CelNode, refuseOver } from './tree.js';
 
 /** Returns undefined for any other expression. */
@@ -20,10 +21,6 @@ export function parseTextList(text: string, refuseAt: RefuseAt): CelNode | undef
 }
 
 function textsIn(list: string): string[] | undefined {
-  try {
-    const items = JSON.parse(list) as unknown[];
-    return items.every((item): item is string => typeof item === 'string' && isWellFormed(item)) ? items : undefined;
-  } catch {
-    return undefined;
-  }
+  const items = tryParseJson(list) as unknown[] | undefined;
+  return items?.every((item): item is string => typeof item === 'string' && isWellFormed(item)) ? items : undefined;
 }

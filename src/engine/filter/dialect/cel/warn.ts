@@ -7,10 +7,9 @@ import { exclusionOf } from '../../advice/leaf-overlap.js';
 import type { WarningReason } from '../../advice/warning-reasons.js';
 import { clauseCount } from '../../functions/format.js';
 import { givesOnly, textTestOf } from '../../functions/table.js';
-import { forEachLeaf, type Leaf, type Predicate, readsPayload, type ValueLeaf } from '../../ir.js';
-import { subjectBytesMaxOf } from '../../text/pattern-bound.js';
+import { forEachLeaf, type Predicate, readsPayload, type ValueLeaf } from '../../ir.js';
+import { subjectBytesMaxOf, regexesOf } from '../../text/pattern-bound.js';
 import type { RegexEngine } from '../../text/regex.js';
-import { forEachTerm } from '../../term.js';
 import type { FilterWarning } from '../compiled-filter.js';
 import { shown } from '../filter-reader.js';
 import { longTextHint, RESERVED_KEYS } from '../laser/warn-leaf.js';
@@ -291,17 +290,8 @@ function costs({ root, origins }: LoweredCel): readonly CelWarning[] {
   }
   forEachLeaf(root, (leaf) => {
     if (!readsPayload(leaf)) return;
-    const large = patternsOf(leaf).find((pattern) => subjectBytesMaxOf(pattern) < ORDINARY_PAYLOAD_BYTES);
+    const large = regexesOf(leaf).find(({ pattern }) => subjectBytesMaxOf(pattern) < ORDINARY_PAYLOAD_BYTES)?.pattern;
     if (large !== undefined) warn(leaf, 'shorter_texts', `This pattern is large. ${longTextHint(large)}`);
   });
   return findings;
-}
-
-function patternsOf(leaf: Leaf): readonly string[] {
-  if (leaf.node !== 'expression') return leaf.node === 'text' && leaf.kind === 'regex' ? [leaf.pattern] : [];
-  const patterns: string[] = [];
-  forEachTerm(leaf.term, (term) => {
-    if (term.term === 'matches') patterns.push(term.pattern);
-  });
-  return patterns;
 }

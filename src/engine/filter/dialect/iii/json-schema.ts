@@ -11,6 +11,7 @@
  */
 import type { JsonDocument } from '../../../../core/json/exact-json.js';
 import type { JsonNode, JsonObject } from '../../../../core/json/json-node.js';
+import { unlessThrown } from '../../../../core/unless-thrown.js';
 import { shown } from '../filter-reader.js';
 import type { Step } from '../../ir.js';
 
@@ -194,11 +195,6 @@ function elementIn(keywords: Keywords): Stepped | undefined {
 
 /** Decodes one token of a JSON pointer in a URI. Invalid percent-encoding is left as it is. */
 function unescaped(token: string): string {
-  let text = token;
-  try {
-    text = decodeURIComponent(token);
-  } catch (thrown) {
-    if (!(thrown instanceof URIError)) throw thrown;
-  }
+  const text = unlessThrown(() => decodeURIComponent(token)) ?? token;
   return text.replaceAll('~1', '/').replaceAll('~0', '~');
 }

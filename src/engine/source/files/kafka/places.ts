@@ -141,21 +141,17 @@ function lastEntry(
   entryBytes: number,
   fits: (entry: DataView) => boolean,
 ): DataView | undefined {
-  const index = folder.open(name);
+  using index = folder.open(name);
   if (index === undefined) return undefined;
-  try {
-    const bytes = new Uint8Array(entryBytes);
-    const entry = new DataView(bytes.buffer);
-    const isFitting = (at: number): boolean =>
-      index.read(at * entryBytes, bytes, 0, entryBytes) === entryBytes && fits(entry);
-    let low = 0;
-    for (let high = Math.floor(index.length / entryBytes); low < high;) {
-      const middle = (low + high) >>> 1;
-      if (isFitting(middle)) low = middle + 1;
-      else high = middle;
-    }
-    return low > 0 && isFitting(low - 1) ? entry : undefined;
-  } finally {
-    index.close();
+  const bytes = new Uint8Array(entryBytes);
+  const entry = new DataView(bytes.buffer);
+  const isFitting = (at: number): boolean =>
+    index.read(at * entryBytes, bytes, 0, entryBytes) === entryBytes && fits(entry);
+  let low = 0;
+  for (let high = Math.floor(index.length / entryBytes); low < high;) {
+    const middle = (low + high) >>> 1;
+    if (isFitting(middle)) low = middle + 1;
+    else high = middle;
   }
+  return low > 0 && isFitting(low - 1) ? entry : undefined;
 }

@@ -8,6 +8,7 @@
 import { childOf, plainOf, Typed, unwrapped, type Value } from '../../../../codec/value.js';
 import type { Path } from '../../../../../core/record/path.js';
 import { MATCH, type Truth } from '../../../../../core/record/truth.js';
+import { shortList } from '../../../../../core/short-list.js';
 import type { StorageForm, SampledRecord, Suspect } from '../../../advice/hints.js';
 import { textTestOf } from '../../../functions/table.js';
 import { isScaled } from '../../../term-decimals.js';
@@ -216,11 +217,9 @@ export function diagnoseField(record: SampledRecord, site: Site, wanted: Truth):
   const plain = plainOf(holder);
   const keys = plain instanceof Map ? [...plain.keys()] : [];
   const top = canonicalText(owner, variables);
-  const some = keys.slice(0, KEYS_SHOWN).map((key) => fieldText([...path.slice(0, stage), key], top, variables));
-  const others = some.map((one) => `\`${shown(one)}\``).join(', ');
-  const more = keys.length > KEYS_SHOWN ? ` and ${keys.length - KEYS_SHOWN} more` : '';
+  const fieldOf = (key: string): string => `\`${shown(fieldText([...path.slice(0, stage), key], top, variables))}\``;
   const lacking = `${stage === 0 && top === 'payload' ? 'the payload' : 'its object'} has no \`${shown(String(path[stage]))}\``;
-  const detail = [lacking, `it has ${others}${more}`] as const;
+  const detail = [lacking, `it has ${shortList(keys, KEYS_SHOWN, fieldOf)}`] as const;
   const hasDetail = keys.length > 0 && (record.mayQuote || (stage === 0 && top === 'payload'));
   // For `a.b` where `a` is null, it is `a` that counts as missing.
   const lacked = path.slice(0, plain === null ? stage : stage + 1);

@@ -7,6 +7,7 @@ import { isUtf8 } from 'node:buffer';
 import { plainOf, unwrapped } from '../../../../codec/value.js';
 import { keyEncodingOf } from '../../../../../core/record/key-encoding.js';
 import { Fault } from '../../../../../core/record/verdict.js';
+import { unlessThrown } from '../../../../../core/unless-thrown.js';
 import type { Fix, SampledRecord, Suspect, Symptom } from '../../../advice/hints.js';
 import type { SearchInput } from '../../../term.js';
 import { SoughtText } from '../../../text/sought-text.js';
@@ -209,10 +210,5 @@ function hasRegistryPrefix(bytes: Buffer): boolean {
 }
 
 function unlessFault<Result>(read: () => Result): Result | undefined {
-  try {
-    return read();
-  } catch (thrown) {
-    if (thrown instanceof Fault) return undefined;
-    throw thrown;
-  }
+  return unlessThrown(read, Fault);
 }

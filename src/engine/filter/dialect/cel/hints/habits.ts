@@ -4,12 +4,13 @@
  * Where that depends on the records, a note says so.
  */
 import type { CodecName } from '../../../../../core/codecs.js';
-import { Refusal } from '../../../../../core/error-codes.js';
+import { Refusal, isAllowed } from '../../../../../core/error-codes.js';
 import { CEL_LIMITS } from '../../../../../core/limits/expression-limits.js';
 import { COMPILED_PATTERNS_MAX } from '../../../../../core/limits/limits.js';
 import { shellWord } from '../../../../../core/shell-word.js';
 import { suggestionSentence } from '../../../../../core/suggestion.js';
 import { refuseIn } from '../../../../../core/text-place.js';
+import { unlessThrown } from '../../../../../core/unless-thrown.js';
 import { QUOTED } from '../build.js';
 import { canonicalText } from '../canonical.js';
 import { checkCel } from '../check.js';
@@ -217,14 +218,8 @@ function habitsAdvice(bare: string, meant: string | undefined, fallback: string[
 
 /** Returns undefined if the text is refused. */
 export function validTree(text: string, codec: CodecName): CelNode | undefined {
-  try {
-    const tree = parseCel(text, refuseIn(text));
-    checkCel(tree, codec, refuseIn(text));
-    return tree;
-  } catch (thrown) {
-    if (thrown instanceof Refusal) return undefined;
-    throw thrown;
-  }
+  const tree = unlessThrown(() => parseCel(text, refuseIn(text)), Refusal);
+  return tree && isAllowed(() => checkCel(tree, codec, refuseIn(text))) ? tree : undefined;
 }
 
 /** Rewrites other tools' syntax as CEL. Returns undefined if there is none. The result may still be invalid. */

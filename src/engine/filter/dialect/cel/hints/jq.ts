@@ -23,6 +23,7 @@ import {
   type Test,
   testText,
 } from './translation.js';
+import { unlessThrown } from '../../../../../core/unless-thrown.js';
 
 type Steps = readonly (string | number)[];
 
@@ -228,22 +229,13 @@ function call(name: string, path: Steps, values: readonly Literal[]): JqConditio
 function toRe2(pattern: string, ignoresCase: boolean): string {
   // When jq ignores case, one letter can match two, as ß matches "ss".
   const foldsLetters = ignoresCase && /[^ -~]|\[|s[st]|f[fil]/i.test(pattern);
-  if (!PLAIN_PATTERN.test(pattern) || !isValidPattern(pattern) || foldsLetters)
+  if (!PLAIN_PATTERN.test(pattern) || !unlessThrown(() => new RegExp(pattern)) || foldsLetters)
     throw new NoTranslation(
       "`text.matches(pattern)` takes RE2's patterns, which differ from jq's: `\\w`, `\\s` and `\\b` are ASCII, and `(?i)` ignores case letter by letter.",
     );
   // In jq, `\d` has the digits of all scripts, and `$` also matches before a last line break.
   const rewritten = pattern.replaceAll(/\\.|\$/g, (one) => (one === '$' ? '\\n?$' : one === '\\d' ? '\\p{Nd}' : one));
   return (ignoresCase ? '(?i)' : '') + rewritten;
-}
-
-/** False for a bracket without its partner, or a range such as `[z-a]`. */
-function isValidPattern(pattern: string): boolean {
-  try {
-    return Boolean(new RegExp(pattern));
-  } catch {
-    return false;
-  }
 }
 
 /** `present` decides for a field that is there. `forNull` is the outcome for a missing one, or undefined for an error. */
