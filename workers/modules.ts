@@ -6,21 +6,14 @@
 import type { EngineChoice } from '../src/core/engine.js';
 import type { WorkerModules } from '../src/engine/scan/worker-setup.js';
 import { hasWasmSimd, loadKernelModule } from './kernel-module.js';
-import { loadRegexModule } from './regex-module.js';
+import { withLazyRegex } from './regex-module.js';
 
 /**
  * Returns the modules for an engine. Throws if `kernel` is chosen and the runtime has no SIMD. Also throws if a binary
  * is missing or damaged, even with `auto`, so that a broken installation doesn't go unnoticed.
  */
 export function loadModules(choice: EngineChoice): WorkerModules {
-  let regex: WebAssembly.Module | undefined;
-  return {
-    // Lazy, as few CLI commands use a regex. Starting a worker reads this getter, so the service compiles at start-up.
-    get regex() {
-      return (regex ??= loadRegexModule());
-    },
-    kernel: takesKernel(choice) ? loadKernelModule() : null,
-  };
+  return withLazyRegex(takesKernel(choice) ? loadKernelModule() : null);
 }
 
 function takesKernel(choice: EngineChoice): boolean {

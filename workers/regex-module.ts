@@ -7,6 +7,7 @@
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
+import type { WorkerModules } from '../src/engine/scan/worker-setup.js';
 import { patchRegexBinary } from './regex-patch.js';
 
 /**
@@ -16,4 +17,15 @@ import { patchRegexBinary } from './regex-patch.js';
 export function loadRegexModule(): WebAssembly.Module {
   const entry = createRequire(import.meta.url).resolve('rregex');
   return new WebAssembly.Module(patchRegexBinary(readFileSync(join(dirname(entry), 'rregex.wasm'))));
+}
+
+/** Few commands use a regex. Starting a service's worker reads the getter, so the service compiles at start-up. */
+export function withLazyRegex(kernel: WebAssembly.Module | null): WorkerModules {
+  let regex: WebAssembly.Module | undefined;
+  return {
+    get regex() {
+      return (regex ??= loadRegexModule());
+    },
+    kernel,
+  };
 }

@@ -6,14 +6,16 @@
  */
 import { workerData } from 'node:worker_threads';
 import { columnDepsOf, type ColumnSetup } from '../src/server/column-cache/worker-view.js';
-import type { WorkerSetup } from '../src/engine/scan/worker-setup.js';
+import type { WorkerModules, WorkerSetup } from '../src/engine/scan/worker-setup.js';
+import { withLazyRegex } from './regex-module.js';
 import { newTaskRunner } from './task-runner.js';
 
 refuseCodeGeneration();
 
 const setup = workerData as WorkerSetup & { readonly columns?: ColumnSetup };
+const modules = 'regex' in setup.modules ? setup.modules : withLazyRegex((setup.modules as WorkerModules).kernel);
 
-export default newTaskRunner(setup, setup.columns && columnDepsOf(setup.columns, setup.stores));
+export default newTaskRunner({ ...setup, modules }, setup.columns && columnDepsOf(setup.columns, setup.stores));
 
 /** Throws, and so keeps the worker from starting, if this thread can generate code from strings. */
 function refuseCodeGeneration(): void {

@@ -6,7 +6,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { ScanPool } from '../../src/server/pool/scan-pool.js';
 import { planTest, planValidate } from '../../src/engine/scan/plan/plan-filter.js';
 import type { SliceReply, SliceTask } from '../../src/engine/scan/task.js';
@@ -136,4 +136,17 @@ describe('a thread in which strings may become code', () => {
     });
     expect(output).toContain(outcome);
   });
+});
+
+test("a command's worker loads the regex engine itself", async () => {
+  const setup = { stores: {}, continuationKeys: [new Uint8Array(32)], modules: { kernel: workerModules.kernel } };
+  const options = { setup, killAfterMs: 30_000, onRestart() {}, onFault() {}, workerUrl: WORKER, threadUrl: THREAD };
+  const own = await ScanPool.startOne(options, new AbortController().signal);
+  onTestFinished(() => own.close());
+  const verdictOf = async (id: string) => {
+    const record = { payload_text: JSON.stringify({ id }) };
+    const task = planTest({ dialect: 'cel', filter_text: 'id.matches("^a+[0-9]$")', record: JSON.stringify(record) });
+    return (await own.run(task)).ok.explanation.verdict;
+  };
+  expect([await verdictOf('aa7'), await verdictOf('ab7')]).toEqual(['selected', 'rejected']);
 });

@@ -14,12 +14,15 @@ import { type Outlook, WorkerDemand } from './worker-demand.js';
 export function startOnOwnThread(options: PoolOptions, outlook: Outlook, quick: TaskSet): TaskPool {
   // Leave out `turns`, which lets a slice run past its bounds while no other task waits.
   const { turns: _turns, ...setup } = options.setup;
+  // PERF: on a busy main thread, loading the regex engine for a worker took half a second. The worker can load it.
+  const modules = { kernel: setup.modules.kernel } as typeof setup.modules;
+  const ofWorker = { ...options, setup: { ...options.setup, modules } };
   const pool = new CommandPool({
     threads: options.workers,
     processors: usableProcessors(),
     demand: new WorkerDemand(outlook),
     runHere: withTimeLimit(loadTaskRunner(setup), quick),
-    startWorker: async (signal) => (await import('./scan-pool.js')).ScanPool.startOne(options, signal),
+    startWorker: async (signal) => (await import('./scan-pool.js')).ScanPool.startOne(ofWorker, signal),
     onFault: options.onFault,
   });
   const allowCode = forbidCodeFromStrings();
