@@ -1,7 +1,6 @@
 /** The conditions that a click on a value offers, for every value of many records, judged by the real service. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { celField, type SearchRecord } from '../../../src/client/client.js';
-import { listOf } from '../../../src/console/parts/use-load.js';
 import { toRequestFields, type TopicLocation } from '../../../src/console/parts/place.js';
 import { conditionsFor } from '../../../src/console/records/conditions.js';
 import { childrenOf, type Json } from '../../../src/core/json/json-levels.js';
@@ -26,7 +25,7 @@ const stage = new Stage(() => ({ WINNOW_SCHEMAS_REGISTRY_URL: registry.url }));
 const placeOf = (topic: string): TopicLocation => ({ kind: 'store', name: 'shop', stream: 'shop', topic });
 
 function search(topic: string, filter: string): Promise<SearchRecord[]> {
-  return listOf(
+  return Array.fromAsync(
     stage.winnow.search({ ...toRequestFields(placeOf(topic)), filter: { dialect: 'cel', filter }, onProblem() {} }),
   );
 }
