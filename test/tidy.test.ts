@@ -483,7 +483,7 @@ describe('the files', () => {
       {
         pattern: /^\s*[\w#.!]+\.[\w#]+ = (async )?\(.*\)(: \w+)? =>/m,
         where: source.filter(({ path }) =>
-          /^src\/(engine\/scan\/(scan-loop|slice-)|server\/http\/trace|views\/tasks\/fetch)/.test(path),
+          /^src\/(engine\/scan\/(scan-loop|slice)|server\/http\/trace|views\/tasks\/fetch)/.test(path),
         ),
         why: 'V8 puts a function that is written as `a.b = () => …` in the old generation, and so keeps its whole request',
       },

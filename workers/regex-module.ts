@@ -19,7 +19,10 @@ export function loadRegexModule(): WebAssembly.Module {
   return new WebAssembly.Module(patchRegexBinary(readFileSync(join(dirname(entry), 'rregex.wasm'))));
 }
 
-/** Few commands use a regex. Starting a service's worker reads the getter, so the service compiles at start-up. */
+/**
+ * Loads the regex engine on first use, because few commands have a regex. The service loads it at start-up, when it
+ * copies these modules to its workers.
+ */
 export function withLazyRegex(kernel: WebAssembly.Module | null): WorkerModules {
   let regex: WebAssembly.Module | undefined;
   return {

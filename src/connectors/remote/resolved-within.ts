@@ -2,7 +2,7 @@
 
 /** Returns the promise's result, or undefined if that takes longer than `waitMs`. */
 export function resolvedWithin<Result>(promise: Promise<Result>, waitMs: number): Promise<Result | undefined> {
-  const isLate = Promise.withResolvers<undefined>();
-  const timer = setTimeout(() => isLate.resolve(undefined), waitMs);
-  return Promise.race([promise, isLate.promise]).finally(() => clearTimeout(timer));
+  const timeout = Promise.withResolvers<undefined>();
+  const timer = setTimeout(() => timeout.resolve(undefined), waitMs);
+  return Promise.race([promise, timeout.promise]).finally(() => clearTimeout(timer));
 }

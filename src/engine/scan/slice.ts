@@ -122,7 +122,7 @@ export class SliceRunner {
     this.deps = deps;
     this.buffers = new PageBuffers(deps.pageMemory);
     const readBuffer = new ReadBuffer(READ_BUFFER_BYTES, deps.kernel);
-    readBuffer.beforeChange = () => this.buffers.catchUp();
+    readBuffer.beforeChange = this.buffers.catchUp.bind(this.buffers);
     this.cursor = new FrameCursor(readBuffer, deps.batchBytesMax);
     this.columns = deps.columns && new WorkerColumns(deps.columns, deps.clock, this.cursor.batchBytesMax);
     this.compiler = new ScanCompiler(

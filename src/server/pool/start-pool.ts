@@ -14,7 +14,8 @@ import { type Outlook, WorkerDemand } from './worker-demand.js';
 export function startOnOwnThread(options: PoolOptions, outlook: Outlook, quick: TaskSet): TaskPool {
   // Leave out `turns`, which lets a slice run past its bounds while no other task waits.
   const { turns: _turns, ...setup } = options.setup;
-  // PERF: on a busy main thread, loading the regex engine for a worker took half a second. The worker can load it.
+  // PERF: leave out the regex engine, because loading it would block this thread. A worker that needs the engine loads
+  // it (`workers/scan-worker.ts`).
   const modules = { kernel: setup.modules.kernel } as typeof setup.modules;
   const ofWorker = { ...options, setup: { ...options.setup, modules } };
   const pool = new CommandPool({

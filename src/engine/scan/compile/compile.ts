@@ -229,7 +229,7 @@ export class ScanCompiler {
     return scan;
   }
 
-  /** Call it when a scan has ended. PERF: a cached spec would survive garbage collections, at a tenth of a small scan's cost. */
+  /** Call it when a scan has ended, so that its spec can be freed before it reaches V8's old generation. */
   forget(scanKey: string): void {
     this.scans.delete(scanKey);
   }
