@@ -56,13 +56,13 @@ it('is 0 once kcat has read every match, rises for a match while it is stopped, 
     return kcat;
   };
 
-  // The second partition has no match, so kcat never commits there.
+  // The second partition has no match, so its commit stays at 0, and its 100 records count as lag too.
   await scene.write(topic, '.'.repeat(100));
   await write(`x${'.'.repeat(3000)}`);
   await expectValues('count(winnow_views{state="ok"} == 1)', [2]);
   expect(await valuesOf(scaling)).toEqual([]);
   const kcat = startKcat();
-  await expectValues(`sum by (instance) (winnow_view_lag{view="${view.name}"})`, [3000, 3000]);
+  await expectValues(`sum by (instance) (winnow_view_lag{view="${view.name}"})`, [3100, 3100]);
   await expectValues(scaling, [0]);
   await stop(kcat);
 

@@ -102,7 +102,7 @@ it('each match counts once, with no reader and with three', SLOW, async () => {
 });
 
 it('a count that fails or is cut off gives no rate, and the next good one does', SLOW, async () => {
-  const { base, view, expectRate, expectNoRate } = await follow();
+  const { recipe, base, view, expectRate, expectNoRate } = await follow();
   const [topic, address] = [base.name, ['--address', scene.httpAddress]];
   const manage = async (verb: string, ...options: string[]): Promise<void> =>
     expect(await winnow(['view', verb, view.name, ...options, ...address])).toMatchObject({ code: 0 });
