@@ -3,7 +3,7 @@
  * made of this machine's Node and npm, and of the few commands that the Dockerfile and the chart use.
  */
 import { cpSync, existsSync, mkdirSync, realpathSync, symlinkSync } from 'node:fs';
-import { dirname } from 'node:path';
+import { basename, dirname } from 'node:path';
 import { onTestFinished } from 'vitest';
 import { ROOT } from '../../docs/pages.js';
 import { findOnPath } from '../../support/installed.js';
@@ -72,7 +72,8 @@ export class Container {
     for (const [from, to] of [...programs, [process.execPath, '/usr/local/bin/node'] as const]) {
       copy(from, to);
       for (const [library] of (await run(['ldd', from])).matchAll(/\/\S+/g)) {
-        copy(library, library);
+        // The image has no ld.so.cache, so it finds a library from a folder such as /opt only in a default folder.
+        copy(library, /^(\/usr)?\/lib/.test(library) ? library : `/usr/lib/${basename(library)}`);
         // The bundler's native module also needs this part of the C library.
         const realTime = library.replace(/libc\.so\.6$/, 'librt.so.1');
         if (realTime !== library) copy(realTime, realTime);

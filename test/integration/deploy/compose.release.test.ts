@@ -43,11 +43,14 @@ it('has settings with which a consumer on the host reads a view', async () => {
       .replaceAll(/\b(0\.0\.0\.0|kafka)(?=:\d)/g, '127.0.0.1')
       .replaceAll(new RegExp(`\\b(${ports.join('|')})\\b`, 'g'), (port) => String(free[ports.indexOf(port)]));
   // Kafka's image turns KAFKA_NODE_ID into node.id.
-  const settings = Object.entries(kafka.environment).map(
+  const { KAFKA_LOG_DIRS: dataFolder, ...environment } = kafka.environment;
+  const settings = Object.entries(environment).map(
     ([name, value]) =>
       `${name.slice('KAFKA_'.length).toLowerCase().replaceAll('_', '.')}=${onLoopback(host.local(value))}`,
   );
   expect(kafka.image).toBe(`apache/kafka:${KAFKA_VERSION}`);
+  // The test's broker keeps its own data folder.
+  expect(kafka.volumes.map((volume) => volume.split(':')[1])).toContain(dataFolder);
   const broker = await startKafkaBroker({ settings });
   onTestFinished(() => broker.stop());
   const variables = Object.fromEntries(asWritten.map(([name, value]) => [name, onLoopback(value!)]));

@@ -105,11 +105,13 @@ it('committed matches arrive once with their stored bytes, also in a chosen topi
     BASE,
     '--where',
     filter,
+    // The source topic has a tombstone, which only matters to a reader that keeps a table.
+    '--as-table',
+    'none',
     '--json',
     '--address',
     address,
   ]);
-  // The base has a tombstone, which only matters to a reader that keeps a table.
   expect(made).toMatchObject({ code: 0, error: '' });
   const proxy = (JSON.parse(made.out) as { address: string }).address;
 

@@ -25,7 +25,7 @@ beforeAll(async () => {
   const segment = segmentOf(['{"kind":"a"}', '{"kind":"b"}'], (at) => ({ offset: 2 ** 32 + at }));
   writeUnder(folder, `shop/orders/0/${String(2 ** 32).padStart(20, '0')}.log`, segment);
   writeUnder(folder, 'tombstone.log', kafkaBatch({ records: [{ key: 'k', value: null, headers: [['h', null]] }] }));
-  service = await serviceWith({ WINNOW_STORES_DATA: folder });
+  service = await serviceWith({ WINNOW_STORES_DATA: folder, WINNOW_LIMITS_MAX_PAYLOAD_BYTES: '1 MiB' });
   const { text } = await ask(service, { method: 'GET', path: '/openapi.json' });
   ({ paths } = JSON.parse(text));
   writeFileSync(documentFile, text);

@@ -82,7 +82,8 @@ it("Connect's JsonConverter reads every kind of envelope, as a key and as a valu
     '--hide',
     'payload.payload.email,record.key.payload.email',
   );
-  await createView('eu-none', 'all-connect', '--keep', 'record.key.payload.total');
+  // Each key repeats its value, so the key's total shows a text of the hidden payload.
+  await createView('eu-none', 'all-connect', '--keep', 'record.key.payload.total', '--overrule', 'still_visible');
 
   const converters = ['key', 'value'].map((part) => `${part}.converter=org.apache.kafka.connect.json.JsonConverter`);
   await read(INSTALLS.connect, 'eu-kept,eu-hidden,eu-none', ...converters).expectLines(

@@ -3,7 +3,7 @@
  * Each cell has a base and a view of its own. The reader has only Read on the view, and searches all bytes that it gets.
  *
  * Two controls show that the marker is within reach: `widen` delivers it where the slip only shows more, and a replica
- * without `views.strict` delivers it for each slip that this one refuses.
+ * without `views.strict` delivers it where `--yes` overrules the finding.
  *
  * CI tries each slip in one way, and the ways take turns. It has no second replica.
  */
@@ -281,12 +281,19 @@ describe.each(Object.entries(SLIPS))('if %s', { timeout: TIMEOUT_MS }, (_, slip)
     }
   }
 
-  if ('refuses' in slip.fate) {
-    releaseTest('apply delivers the marker through a replica without views.strict', async () => {
+  if (!('refuses' in slip.fate) || slip.fate === SHOWS_MORE) return;
+  if (slip.written.keep?.length) {
+    releaseTest('apply --yes delivers the marker through a replica without views.strict', async () => {
       const attempt = await prepare(slip);
-      expect(await WAYS.apply({ ...attempt, address: lenient!.address })).toBeUndefined();
+      const written = { ...attempt.written, as_table: 'none' };
+      expect(await WAYS.apply({ ...attempt, written, address: lenient!.address })).toBeUndefined();
       await write(attempt.topic, later);
       await expectMarker(attempt);
+    });
+  } else {
+    releaseTest('a replica without views.strict refuses too, also with widen', async () => {
+      const attempt = await prepare(slip);
+      expect(await WAYS.apply({ ...attempt, widen: true, address: lenient!.address })).toContain('keep_missing');
     });
   }
 });

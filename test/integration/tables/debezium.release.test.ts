@@ -240,7 +240,8 @@ it(
     expect(await select(europe, 'hiding', 'true', 'id')).toEqual(frozen.map(({ id }) => ({ id })));
 
     const inBothNames = cel`payload.payload.after.region == "eu" || payload.payload.after.area == "eu"`;
-    await winnow.view('hiding').change({ ...inBothNames, hide }, { widen: true, overrule: ['table_changed'] });
+    const restarted = new Winnow({ address: scene.httpAddress, onWarning: () => undefined });
+    await restarted.view('hiding').change({ ...inBothNames, hide }, { widen: true, overrule: ['table_changed'] });
     await changeRows(shop, random, 9000, 'area');
     await expectCopy('hiding', "area = 'eu'", 'id, area, total');
     await expectCopy('orders', afterRename);

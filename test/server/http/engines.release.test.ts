@@ -71,6 +71,7 @@ describe('the service says which engine it runs', () => {
       level: 'info',
       message: 'workers started',
       workers: 1,
+      memory_max: expect.any(Number),
       engine,
       decompression: expect.objectContaining({ gzip: 'direct' }),
     });

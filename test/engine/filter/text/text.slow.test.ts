@@ -2,6 +2,7 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { REGEX_SUBJECT_BYTES_FLOOR } from '../../../../src/core/limits/limits.js';
+import { WorkBudget } from '../../../../src/engine/filter/work-budget.js';
 import type { TextKind } from '../../../../src/engine/filter/ir.js';
 import { rustRegexEngine } from '../../../../src/engine/filter/text/rust-regex.js';
 import {
@@ -215,9 +216,14 @@ releaseTest('matching in place allocates nothing', () => {
   const matchers = kinds.flatMap(([kind, pattern]) =>
     [true, false].map((caseInsensitive) => compileText(kind, pattern, caseInsensitive, regex)),
   );
+  // The fast evaluator reuses one budget for all records too.
+  const budget = new WorkBudget();
   const run = (times: number): number => {
     let found = 0;
-    for (let i = 0; i < times; i++) found += matchers[i % matchers.length]!.match(subject, 0, subject.length);
+    for (let i = 0; i < times; i++) {
+      budget.refill();
+      found += matchers[i % matchers.length]!.match(subject, 0, subject.length, budget);
+    }
     return found;
   };
   expect(heapGrowth(() => expect(run(60_000)).toBe(0))).toBeLessThan(32 * 1024);
