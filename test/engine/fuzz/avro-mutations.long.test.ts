@@ -85,7 +85,12 @@ describe('counts without bytes behind them', () => {
       globalThis.gc!();
       const before = process.memoryUsage();
       expect(walker.walk(HOSTILE, 0, HOSTILE.length)).toBe(MALFORMED);
-      expect(avroDecoder(compiled)(HOSTILE, limits)).toEqual({ ok: false, reason: MALFORMED, position: 0, detail: 'the payload ends inside this value' });
+      expect(avroDecoder(compiled)(HOSTILE, limits)).toEqual({
+        ok: false,
+        reason: MALFORMED,
+        position: 0,
+        detail: 'the payload ends inside this value',
+      });
       expect(process.memoryUsage().heapUsed - before.heapUsed).toBeLessThan(1 << 20);
     });
   });
