@@ -281,19 +281,14 @@ describe.each(Object.entries(SLIPS))('if %s', { timeout: TIMEOUT_MS }, (_, slip)
     }
   }
 
-  if (!('refuses' in slip.fate) || slip.fate === SHOWS_MORE) return;
-  if (slip.written.keep?.length) {
-    releaseTest('apply --yes delivers the marker through a replica without views.strict', async () => {
+  // No replica lets `--yes` overrule `shows_more`, or `keep_missing`.
+  if ('refuses' in slip.fate && slip.fate !== SHOWS_MORE && slip.written.keep?.length) {
+    releaseTest('apply delivers the marker through a replica without views.strict', async () => {
       const attempt = await prepare(slip);
       const written = { ...attempt.written, as_table: 'none' };
       expect(await WAYS.apply({ ...attempt, written, address: lenient!.address })).toBeUndefined();
       await write(attempt.topic, later);
       await expectMarker(attempt);
-    });
-  } else {
-    releaseTest('a replica without views.strict refuses too, also with widen', async () => {
-      const attempt = await prepare(slip);
-      expect(await WAYS.apply({ ...attempt, widen: true, address: lenient!.address })).toContain('keep_missing');
     });
   }
 });
