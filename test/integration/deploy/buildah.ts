@@ -72,7 +72,7 @@ export class Container {
     for (const [from, to] of [...programs, [process.execPath, '/usr/local/bin/node'] as const]) {
       copy(from, to);
       for (const [library] of (await run(['ldd', from])).matchAll(/\/\S+/g)) {
-        // The image has no ld.so.cache, so it finds a library from a folder such as /opt only in a default folder.
+        // Without an ld.so.cache, the loader searches only the default folders. So a library from /opt goes to /usr/lib.
         copy(library, /^(\/usr)?\/lib/.test(library) ? library : `/usr/lib/${basename(library)}`);
         // The bundler's native module also needs this part of the C library.
         const realTime = library.replace(/libc\.so\.6$/, 'librt.so.1');
