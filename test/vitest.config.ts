@@ -45,7 +45,7 @@ const RUNS_FOR_MINUTES = /\.(release|nightly)\.test\.ts$|^test\/integration\/.*\
 /** At full size, each of these can take ten minutes or more. */
 const RUNS_LONGEST = /\/(bench\.nightly|(commands|defaults|mutants|simulation)\.long)\./;
 /** At full size these run dozens or hundreds of consumers, whose sessions time out beside another heavy file. */
-const RUNS_MANY_CLIENTS = /\/(clients\/defaults\.long|progress\/differential\.release)\./;
+const RUNS_MANY_CLIENTS = /\/(clients\/defaults\.long|progress\/(differential|rolling-upgrade)\.release)\./;
 const SCAN_TESTS =
   /^test\/engine\/scan\/(pages\/)?(continuation|flush|many-filters|pages\.property|preview|slice)(\.slow)?\.test\.ts$/;
 

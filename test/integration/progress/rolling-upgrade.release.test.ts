@@ -15,6 +15,7 @@ import { rowsOf } from './rows.js';
 
 const RELEASE = '00b8dad6';
 const TIMEOUT = { timeout: 1_800_000 };
+const PARTITIONS = 4;
 const GROUPS = 1000;
 const GROUPS_AT_ONCE = 250;
 const CREATIONS_AT_ONCE = 8;
@@ -84,6 +85,8 @@ class Tenants {
   readonly #views: readonly string[];
   /** By tenant, from its group's first start on: the matches that were written, and those that it got. */
   readonly #started = new Map<number, { due: string[]; got: string[] }>();
+  /** These left before a busy machine had stored their first commit. With a default client id, they get older matches. */
+  readonly #uncommitted = new Set<number>();
 
   private constructor(topic: string) {
     this.#topic = topic;
@@ -91,7 +94,7 @@ class Tenants {
   }
 
   static async create(): Promise<Tenants> {
-    const tenants = new Tenants((await scene.topic(4)).name);
+    const tenants = new Tenants((await scene.topic(PARTITIONS)).name);
     const { winnow } = scene;
     const waiting = tenants.#views.entries();
     const createInTurn = async (): Promise<void> => {
@@ -117,7 +120,10 @@ class Tenants {
     const { got, errors } = await readToEnd(scene.address, groups, { atOnce: GROUPS_AT_ONCE });
     expect(errors, scene.storyOf([])).toEqual([]);
     for (const [at, tenant] of chosen.entries()) {
-      if (!this.#started.has(tenant)) this.#started.set(tenant, { due: [], got: [] });
+      if (!this.#started.has(tenant)) {
+        this.#started.set(tenant, { due: [], got: [] });
+        if (Object.keys(await scene.official.committed(groups[at]!)).length < PARTITIONS) this.#uncommitted.add(tenant);
+      }
       this.#started.get(tenant)!.got.push(...got[at]!.map((record) => record.join('@')));
     }
   }
@@ -129,9 +135,10 @@ class Tenants {
       records.filter((record) => !without.includes(record)).map((record) => `tenant ${tenant}: ${record}`);
     expect({
       missed: all.flatMap(([tenant, { due, got }]) => listOf(tenant, due, got)),
-      older: all.flatMap(([tenant, { due, got }]) => listOf(tenant, got, due)),
+      older: all.flatMap(([tenant, { due, got }]) => (this.#uncommitted.has(tenant) ? [] : listOf(tenant, got, due))),
     }).toEqual({ missed: [], older: [] });
+    expect(this.#uncommitted.size).toBeLessThan(GROUPS / 100);
     const [due, got] = (['due', 'got'] as const).map((list) => all.flatMap(([, lists]) => lists[list]).length);
-    return `The groups got all ${due} matches, with ${got! - due!} repeats.`;
+    return `The groups got all ${due} matches, with ${got! - due!} repeats. ${this.#uncommitted.size} left without a commit.`;
   }
 }

@@ -37,13 +37,13 @@ describe.each(testSuite === 'nightly' ? OLDER : [NEWEST])('Kafka %s', { timeout:
   /** A crash may cost a commit, so a match may come twice. None may be missing, and nothing else may come. */
   async function expectDelivered(topic: Topic, members: readonly Member[]): Promise<void> {
     const log = await scene.log(topic);
-    for (const { group, consumer, isSharing } of members) {
+    for (const { consumer, isSharing } of members) {
       await eventually(() => {
         const received = receivedBy([consumer]);
         // A share group keeps no order.
         if (isSharing) received.sort((a, b) => a.partition - b.partition || a.offset - b.offset);
         const distinct = new Map(received.map((record) => [JSON.stringify(record), record]));
-        expect([...distinct.values()], [group, ...new Set(consumer.errors)].join('\n')).toEqual(
+        expect([...distinct.values()], scene.storyOf([consumer])).toEqual(
           log.records.filter(isWanted),
         );
       });

@@ -1,5 +1,5 @@
 /**
- * A `@platformatic/kafka` consumer, for `node-driver.ts`. It works around four faults of the library, which
+ * A `@platformatic/kafka` consumer, for `node-driver.ts`. It works around a fault of the library, which
  * `test/integration/proxy/platformatic.release.test.ts` shows without Winnow.
  */
 import type { EventEmitter } from 'node:events';
@@ -23,7 +23,6 @@ interface MessageStream extends EventEmitter {
 
 interface LibraryError extends Error {
   readonly serverErrorMessage?: string | null;
-  findBy?(property: string, value: unknown): unknown;
 }
 
 const RETRY_MS = 500;
@@ -45,7 +44,7 @@ export async function open(options: Opening, report: (report: Report) => void): 
     retries: options.retries,
     retryDelay: (_client: unknown, operation: string, _attempt: number, _retries: number, error: LibraryError) => {
       report({ note: `${operation} is retried: ${reasonsOf(error)}` });
-      return isHopeless(operation, error) ? 0 : RETRY_MS;
+      return RETRY_MS;
     },
     ...(login && {
       ...(login.ca !== undefined && { tls: { ca: readFileSync(login.ca) } }),
@@ -54,11 +53,7 @@ export async function open(options: Opening, report: (report: Report) => void): 
   });
   const fail = (error: Error): void => report({ error: reasonsOf(error) });
   consumer.on('error', fail);
-  // After this error the library clears its heartbeat timer for good, so the proxy couldn't learn the group again.
-  consumer.on('consumer:heartbeat:error', ({ error }: { error: Error }) => {
-    fail(error);
-    consumer.joinGroup({}).catch(fail);
-  });
+  consumer.on('consumer:heartbeat:error', ({ error }: { error: Error }) => fail(error));
   consumer.on('consumer:group:join', () => report({ assigned: consumer.assignments?.[0]?.partitions ?? [] }));
 
   async function consume(start: object): Promise<MessageStream> {
@@ -110,14 +105,6 @@ export async function open(options: Opening, report: (report: Report) => void): 
       return consumer.close(true);
     },
   };
-}
-
-/**
- * The library retries the same request at the same broker, so only a new stream gets past a changed leader. It also
- * misreads the tagged field that comes with such an error, and may then report anything, mostly "Out of bounds".
- */
-function isHopeless(operation: string, error: LibraryError): boolean {
-  return (operation === 'fetch' || operation === 'listOffsets') && !error.findBy?.('code', 'PLT_KFK_NETWORK');
 }
 
 function reasonsOf(error: LibraryError): string {

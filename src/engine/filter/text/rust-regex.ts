@@ -39,6 +39,9 @@ const WARM_FUEL_MAX = SEARCH_FUEL_MIN / 2;
 /** A shorter text is checked by a loop, because `isAscii` needs a view. */
 const CHECK_BY_LOOP_BYTES_MAX = 128;
 
+/** So many checks of the literals cost about as much as compiling the pattern. */
+const LITERAL_CHECKS_PER_COMPILE = 4096;
+
 interface Instances {
   readonly shared: RegexCache;
   readonly cold: () => RegexInstance;
@@ -116,6 +119,7 @@ class RustRegex implements CompiledRegex {
   readonly #full: Form;
   readonly #ascii: Form;
   #literals: LiteralChoice[] | undefined;
+  #literalChecks = 0;
   /** The last cold search was so costly that a warm attempt would be wasted on a similar text. It changes no charge. */
   #isCostly = false;
 
@@ -143,7 +147,9 @@ class RustRegex implements CompiledRegex {
     );
   }
 
+  /** A pattern that many texts reach is compiled after all, because a compiled search allocates nothing. */
   #lacksLiterals(bytes: Uint8Array, start: number, end: number, budget: WorkBudget): boolean {
+    if (++this.#literalChecks % LITERAL_CHECKS_PER_COMPILE === 0) return false;
     this.#literals ??= findRequiredLiterals(this.#full.source, false);
     budget.countWork(end - start);
     const text = Buffer.from(bytes.buffer, bytes.byteOffset + start, end - start);

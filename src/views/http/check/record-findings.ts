@@ -25,7 +25,7 @@ import type { Trial } from '../../../api/trial.js';
 import type { RouteCall } from '../../../server/http/route.js';
 import { runSample } from '../../../server/http/routes/filters.js';
 import { PartitionCounts } from './idle-partitions.js';
-import { whySampleIncomplete, RECORDS_MIN, whyTrialIncomplete } from './sample-gap.js';
+import { RECORDS_MIN, replyWithHints, whySampleIncomplete, whyTrialIncomplete } from './sample-gap.js';
 import type { FoundLog } from '../../../server/http/routes/find-log.js';
 import { clusterOf } from './table-findings.js';
 import { planTrial } from '../../tasks/plan-trial.js';
@@ -81,7 +81,7 @@ export async function checkRecords(
       hints = [],
       optional_hints: optional = [],
       advisory_hints: advisory = [],
-    } = presence === undefined ? (trial ?? whole) : await preview(presence);
+    } = presence === undefined ? replyWithHints(whole, trial) : await preview(presence);
     const whyIncomplete = whySampleIncomplete(whole) ?? (trial && whyTrialIncomplete(trial));
     const findings = [
       ...(whyIncomplete === undefined ? [] : [notChecked(whyIncomplete)]),
