@@ -43,9 +43,7 @@ describe.each(testSuite === 'nightly' ? OLDER : [NEWEST])('Kafka %s', { timeout:
         // A share group keeps no order.
         if (isSharing) received.sort((a, b) => a.partition - b.partition || a.offset - b.offset);
         const distinct = new Map(received.map((record) => [JSON.stringify(record), record]));
-        expect([...distinct.values()], scene.storyOf([consumer])).toEqual(
-          log.records.filter(isWanted),
-        );
+        expect([...distinct.values()], scene.storyOf([consumer])).toEqual(log.records.filter(isWanted));
       });
     }
   }

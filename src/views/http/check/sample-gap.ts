@@ -33,9 +33,9 @@ export function whyTrialIncomplete(trial: RangeRead): string | undefined {
  * Chooses whose hints the check reports. A trial's hints quote no hidden field, so they are preferred. But a trial that
  * ends early lacks the newest records, and so would report that no record has a field that was just renamed.
  */
-export function replyWithHints<Reply extends RangeRead & { readonly hints?: readonly string[] }, Trial extends RangeRead>(
-  preview: Reply,
-  trial: Trial | undefined,
-): Reply | Trial {
+export function replyWithHints<
+  Reply extends RangeRead & { readonly hints?: readonly string[] },
+  Trial extends RangeRead,
+>(preview: Reply, trial: Trial | undefined): Reply | Trial {
   return trial === undefined || (trial.examined < preview.examined && !preview.hints?.length) ? preview : trial;
 }

@@ -40,6 +40,12 @@ export interface ListedOffset {
   readonly offset: number;
 }
 
+/** An offset that replaces the broker's answer. With `onlyIfDeleted`, it does so only if retention has passed it. */
+interface LowerAnswer {
+  readonly offset: number;
+  readonly onlyIfDeleted?: true;
+}
+
 /** What the connection has done in one partition. */
 interface Reading {
   readonly topic: string;
@@ -149,7 +155,7 @@ export class FetchSide implements FollowsFetches {
    * Returns, for each of `listed`, a lower offset that the client must be told instead, if there is one. Returns
    * undefined if the catalog fails, so that the client must ask again.
    */
-  async noteListOffsets(listed: readonly ListedOffset[]): Promise<(number | undefined)[] | undefined> {
+  async noteListOffsets(listed: readonly ListedOffset[]): Promise<(LowerAnswer | undefined)[] | undefined> {
     const { keeper, clock } = this.#options;
     const readings = listed.map(({ topic, index }) => this.#readingOf(topic, index));
     const lookups = listed.map(({ topic, index, timeMs, offset }, at): Lookup => {
@@ -171,7 +177,10 @@ export class FetchSide implements FollowsFetches {
       if (found?.[at]!.awaitsStart && !reading.isFirst) Object.assign(reading, { isFirst: true, checkAtMs: 0 });
       if (timeMs === LOG_START) return undefined;
       if (found?.[at]!.overtaken) reading.overtaken ??= new Overtaken(found[at].overtaken, clock.nowMs());
-      return reading.overtaken?.noteAnswer(offset) ?? (timeMs === LOG_END ? found?.[at]!.resumeOffset : undefined);
+      const { resumeOffset, uncheckedOffset = Infinity } = found?.[at] ?? {};
+      const lower = reading.overtaken?.noteAnswer(offset) ?? (timeMs === LOG_END ? resumeOffset : undefined);
+      if (lower !== undefined) return { offset: lower };
+      return uncheckedOffset < Infinity ? { offset: uncheckedOffset, onlyIfDeleted: true } : undefined;
     });
   }
 

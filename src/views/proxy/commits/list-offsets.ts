@@ -46,7 +46,8 @@ export async function lowerOffsets(call: HandledCall, body: Buffer): Promise<Uin
   for (const [at, one] of listed.entries()) {
     if (lower !== undefined && lower[at] === undefined) continue;
     const start = starts?.get(keyOf(one));
-    const offset = Math.max(lower?.[at] ?? 0, start ?? 0);
+    const { offset: wanted = 0, onlyIfDeleted } = lower?.[at] ?? {};
+    const offset = onlyIfDeleted && wanted >= (start ?? 0) ? one.offset : Math.max(wanted, start ?? 0);
     if (start === undefined) changes.set(keyOf(one), { error: TRY_AGAIN });
     // The broker's leader epoch belongs to the true offset, so it is left out.
     else if (offset < one.offset) changes.set(keyOf(one), { offset, offsets: [BigInt(offset)] });

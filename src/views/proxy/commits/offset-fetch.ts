@@ -94,7 +94,8 @@ async function answerConsumer(
     throw new Unanswered("the catalog hasn't said which topics are views");
   if (!side.noteTopics(group, [...topics.keys()])) return undefined;
   const { keeper, client } = side.options;
-  // A client that may compare its commit with the log's start before any Fetch is moved to that start now.
+  // A client that may compare its commit with the log's start before any Fetch is moved to that start now. If Winnow's
+  // own principal can't find the start, `list-offsets.ts` moves the client when it resets.
   const { reportsLoss, trustsCommit } = libraryOf(client.software);
   const isRaised = !reportsLoss && !trustsCommit;
   const asked: AskedPartition[] = [];
@@ -115,14 +116,15 @@ async function answerConsumer(
       const log = logs![stored.index];
       const logStart = { offset: BigInt(log?.start ?? 0), metadata: '' };
       const source = found && { topic: found.topic, stored: sources!.isSwitch ? found : logStart };
-      asked.push({ topic, partition: stored.index, stored, log, source });
+      asked.push({ topic, partition: stored.index, stored, log, source, mayBeBelowLog: isRaised && !log });
     }
   }
   if (asked.length === 0) return undefined;
   const noted = await keeper.unlessStalled(side.noteCommits(group, asked));
   const offsets = noted ?? asked.map(({ stored }) => commitOf(stored));
   // A member with a usable commit may read, because its next heartbeat makes the note. With `assign()` nothing would.
-  const isUsable = ({ log }: AskedPartition, at: number): boolean => (offsets[at] ?? -1) >= (log?.start ?? 0);
+  const isUsable = ({ log, mayBeBelowLog }: AskedPartition, at: number): boolean =>
+    !mayBeBelowLog && (offsets[at] ?? -1) >= (log?.start ?? 0);
   if (noted === undefined && !(side.memberOf(group) && asked.every(isUsable)))
     throw new Unanswered("the catalog hasn't taken note of its start");
   const answers = new Map<string, number>();
@@ -130,9 +132,7 @@ async function answerConsumer(
     const offset = offsets[at];
     if (offset === undefined && floorOf(stored) !== undefined) answers.set(keyOf({ topic, index: partition }), -1);
     if (offset === undefined) continue;
-    if (isRaised && log === undefined)
-      throw new Unanswered(`the principal in kafka.broker wasn't told where the log of ${topic} starts`);
-    const raised = isRaised ? Math.max(offset, log!.start) : offset;
+    const raised = isRaised ? Math.max(offset, log?.start ?? 0) : offset;
     if (raised > offset) {
       const why = "retention has passed its commit. Any matches between the two that it hadn't read are gone";
       keeper.options.warn("a group goes on at the log's start", why, {
