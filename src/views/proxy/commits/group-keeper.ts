@@ -58,6 +58,7 @@ export interface ClientOfConnection {
 export const TOPIC_NAME = /^[\w.-]{1,249}$/;
 
 const MISSING_ACLS_SHOWN = 64;
+const SLOW_TOPICS_MAX = 4096;
 
 export class GroupKeeper {
   readonly options: KeeperOptions;
@@ -72,6 +73,7 @@ export class GroupKeeper {
   #batchesDone = 0;
   #lastStep: Promise<unknown> = Promise.resolve();
   readonly #missingAcls = new RecentlyUsed<{ missing: MissingAcl; untilMs: number }>(MISSING_ACLS_SHOWN, Infinity);
+  readonly #skipsRangesUntilMs = new RecentlyUsed<number>(SLOW_TOPICS_MAX, Infinity);
   #retention: { readonly ms: number | undefined; readonly staleAtMs: number } = { ms: undefined, staleAtMs: 0 };
 
   constructor(options: KeeperOptions) {
@@ -141,12 +143,18 @@ export class GroupKeeper {
     return this.#use(() => policies.withStarts((starts) => starts.beginnings(settings.stream, groups)));
   }
 
-  /** Returns the range of each partition, which is undefined unless its leader answers soon. */
+  /**
+   * Returns the range of each partition, which is undefined unless its leader answers soon. If no broker answers, as when
+   * Winnow has no credentials, the topic isn't looked up for a while. A member's heartbeats wait behind its OffsetFetch, and would time out at every try.
+   */
   async rangesOf(name: string): Promise<readonly (Range | undefined)[]> {
+    if (PROCESS_CLOCK.nowMs() < (this.#skipsRangesUntilMs.get(name) ?? 0)) return [];
     const { rangesOf, settings } = this.options;
     const view = this.viewNamed(name);
     const log = { stream: settings.stream, topic: view?.topic ?? name, isCommitted: false };
     const found = await tryRequest(AbortSignal.timeout(REPLY_HELD_MS_MAX), () => rangesOf(log, {}).catch(asRefusal));
+    if (found === undefined || (found instanceof Refusal && found.code === 'unavailable'))
+      this.#skipsRangesUntilMs.set(name, PROCESS_CLOCK.nowMs() + SECOND_CHECK_MS, 0);
     if (found === undefined || found instanceof Refusal || (view && found.id !== view.base_id)) return [];
     return found.partitions.map((range) => (range instanceof Refusal ? undefined : range));
   }

@@ -428,6 +428,19 @@ describe('after retention has passed a commit', () => {
     });
   });
 
+  it("a second OffsetFetch doesn't wait again for a broker that hasn't answered Winnow's own principal", async () => {
+    const { promise: answered, resolve: answer } = Promise.withResolvers<void>();
+    const asked: string[] = [];
+    stage.broker.beforeAnswer = (name, { session }) =>
+      name === 'ListOffsets' && session.user === LOGIN && asked.push(name) && answered;
+    const member = await run().join();
+    expect(await member.committed()).toMatchObject([{ offset: 2n }]);
+    expect(asked).not.toEqual([]);
+    answer();
+    // A lookup would now find the log's start, and raise this library's commit to it.
+    expect(await run({ software: 'sarama' }).committed()).toMatchObject([{ offset: 2n }]);
+  });
+
   it("a move to the log's start is logged", async () => {
     skipTime(START_MS);
     await run({ software: 'sarama' }).seek();
