@@ -90,13 +90,23 @@ describe('with one broker', { timeout: TIMEOUT_MS }, () => {
   });
 });
 
+// Two replicas and PostgreSQL need a core for themselves, so these tests have about half as many rows.
 it.for([
-  { name: 'with three brokers', brokers: 3, rows: rowsOf() },
   {
-    name: 'with shared client ids, transactions or a switch',
+    name: 'with three brokers, at a stop or a crash',
+    brokers: 3,
+    rows: rowsOf({ interruptions: ['restart', 'kill'] }),
+  },
+  {
+    name: 'with three brokers, at a rebalance or after retention',
+    brokers: 3,
+    rows: rowsOf({ interruptions: ['rebalance', 'retention'] }),
+  },
+  { name: 'with shared client ids', brokers: 1, rows: SHARED_ID_ROWS },
+  {
+    name: 'with transactions or a switch',
     brokers: 1,
     rows: [
-      ...SHARED_ID_ROWS,
       ...rowsOf({ programs: PROCESSORS, interruptions: ['restart', 'kill'] }),
       ...rowsOf({ interruptions: ['switch'] }),
     ],
