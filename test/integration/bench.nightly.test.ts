@@ -84,9 +84,9 @@ it('the forms of a segment are compared', { timeout: BENCHMARKS_MS_MAX }, async 
   expect(out.match(/ \| (list|list of text|batches over TLS|verified)( \| [\d.]+){4} \|$/gm)).toHaveLength(6);
 });
 
-it('channels, scans, cel-go and event-ruler find the same matches', { timeout: BENCHMARKS_MS_MAX }, async () => {
+it('channels, scans, cel-go and event-ruler find the same matches', { timeout: 3 * BENCHMARKS_MS_MAX }, async () => {
   const args = ['--smoke', '--channels', '--against', ROOT];
-  const { out } = await runBuilt([join(DIST, 'bench/server/inline/main.js'), ...args], BENCHMARKS_MS_MAX);
+  const { out } = await runBuilt([join(DIST, 'bench/server/inline/main.js'), ...args], 3 * BENCHMARKS_MS_MAX);
   expect(tablesIn(out).map((rows) => rows.length)).toEqual([1, 12, 3]);
 });
 

@@ -21,8 +21,8 @@ const KERNEL = 'workers/kernel';
 const KERNEL_BINARY = 'workers/kernel.wasm';
 /** A life asks the console for a view's state, and the build has the console only as a bundle. */
 const CONSOLE_SOURCES = ['src/console/groups/standing.ts', 'src/console/parts/format.ts'];
-/** A check takes up to ten seconds on an idle core. */
-const CHECK_TIMEOUT_MS = 120_000;
+/** A check takes up to ten seconds on an idle core. At full size, a simulation takes minutes on a busy one. */
+const CHECK_TIMEOUT_MS = testSize === 'quick' ? 120_000 : 600_000;
 
 /** Vitest transforms only the test file. Node loads the rest, which is built. */
 const VITEST_CONFIG = String.raw`export default {
@@ -30,6 +30,7 @@ const VITEST_CONFIG = String.raw`export default {
     pool: 'threads',
     cache: false,
     bail: 1,
+    clearMocks: false,
     testTimeout: 0,
     server: { deps: { external: [/\.js$/] } },
     provide: { onlyReleaseTestsOf: [] },

@@ -96,6 +96,12 @@ export const INDEX_CASES: readonly IndexCase[] = [
     'selected',
   ),
   cel(
+    'a number between bounds that cross',
+    (n) => (n === 0 ? 'level >= 1 && level <= 9' : `level >= ${9 + n} && level <= 3`),
+    json({ level: 5 }),
+    'selected',
+  ),
+  cel(
     'a 32-bit float that is in a range only by its shortest decimal',
     () => 'headers.n >= 19.99',
     FLOAT_RECORD,

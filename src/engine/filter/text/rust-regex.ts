@@ -26,6 +26,7 @@ import { RegexCache } from './regex-cache.js';
 import { RegexInstance, type RegexProgram, UNLIMITED_FUEL } from './regex-instance.js';
 import type { CompiledRegex, RegexEngine } from './regex.js';
 import { isSimplePattern } from './simple-pattern.js';
+import { LiteralSearch, SAME_BYTES } from './text-search.js';
 
 /**
  * Engine flag for simple Unicode case folding. Patterns cannot hold flags of their own
@@ -38,9 +39,6 @@ const WARM_FUEL_MAX = SEARCH_FUEL_MIN / 2;
 
 /** A shorter text is checked by a loop, because `isAscii` needs a view. */
 const CHECK_BY_LOOP_BYTES_MAX = 128;
-
-/** So many checks of the literals cost about as much as compiling the pattern. */
-const LITERAL_CHECKS_PER_COMPILE = 4096;
 
 interface Instances {
   readonly shared: RegexCache;
@@ -118,8 +116,8 @@ class RustRegex implements CompiledRegex {
   readonly #steps: number;
   readonly #full: Form;
   readonly #ascii: Form;
-  #literals: LiteralChoice[] | undefined;
-  #literalChecks = 0;
+  /** Each match contains one literal of each list. */
+  #literals: LiteralSearch[][] | undefined;
   /** The last cold search was so costly that a warm attempt would be wasted on a similar text. It changes no charge. */
   #isCostly = false;
 
@@ -147,13 +145,11 @@ class RustRegex implements CompiledRegex {
     );
   }
 
-  /** A pattern that many texts reach is compiled after all, because a compiled search allocates nothing. */
   #lacksLiterals(bytes: Uint8Array, start: number, end: number, budget: WorkBudget): boolean {
-    if (++this.#literalChecks % LITERAL_CHECKS_PER_COMPILE === 0) return false;
-    this.#literals ??= findRequiredLiterals(this.#full.source, false);
+    this.#literals ??= findRequiredLiterals(this.#full.source, false).map(toSearches);
     budget.countWork(end - start);
-    const text = Buffer.from(bytes.buffer, bytes.byteOffset + start, end - start);
-    return this.#literals.some((choice) => !choice.some((literal) => text.includes(literal)));
+    for (const choice of this.#literals) if (!containsAny(choice, bytes, start, end)) return true;
+    return false;
   }
 
   /**
@@ -201,6 +197,15 @@ class RustRegex implements CompiledRegex {
     budget.countWork(FUEL_WORK * form.program.instance.usedFuel);
     return form.program;
   }
+}
+
+function toSearches(choice: LiteralChoice): LiteralSearch[] {
+  return choice.map((literal) => new LiteralSearch(new TextEncoder().encode(literal), SAME_BYTES));
+}
+
+function containsAny(literals: readonly LiteralSearch[], bytes: Uint8Array, start: number, end: number): boolean {
+  for (const literal of literals) if (literal.test(bytes, start, end)) return true;
+  return false;
 }
 
 function searchShared(
