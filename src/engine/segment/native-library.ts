@@ -2,7 +2,7 @@
 import { refuse } from '../../core/error-codes.js';
 import { lazyModule } from '../../core/lazy-module.js';
 
-/** Returns a function that returns the library `name`, or throws `unsupported` if the library's binary isn't installed. */
+/** Returns a function that returns the library `name`, or throws `unsupported` if its binary isn't installed. */
 export function nativeLibrary<Library>(name: string): () => Library {
   const load = lazyModule<Library>(name);
   return () => {

@@ -144,8 +144,10 @@ export class GroupKeeper {
   }
 
   /**
-   * Returns the range of each partition, which is undefined unless its leader answers soon. If no broker answers, as when
-   * Winnow has no credentials, the topic isn't looked up for a while. A member's heartbeats wait behind its OffsetFetch, and would time out at every try.
+   * Returns the range of each partition, which is undefined unless its leader answers soon.
+   *
+   * After a failed lookup, as when Winnow has no credentials, the topic isn't looked up for SECOND_CHECK_MS. Otherwise
+   * every OffsetFetch would wait for the failure, and the member's heartbeat behind it would time out each time.
    */
   async rangesOf(name: string): Promise<readonly (Range | undefined)[]> {
     if (PROCESS_CLOCK.nowMs() < (this.#skipsRangesUntilMs.get(name) ?? 0)) return [];
