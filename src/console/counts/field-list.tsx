@@ -158,7 +158,8 @@ function Item(props: ItemProps): VNode {
   const { path } = field;
   const { records = 0, top_values = [], is_approximate } = figures ?? {};
   const isId = figures !== undefined && isLikeId(figures);
-  const top = isId ? [] : top_values;
+  // The sample and the counts list equally frequent values in different orders. No row may move as it is clicked.
+  const top = isId ? [] : top_values.toSorted((a, b) => b.records - a.records || a.value.localeCompare(b.value));
   const types = typesOf(field);
   const isColumn = columns.includes(path);
   const presence = isOpen && path !== TOPIC_PATH ? presenceOf(escaped(path)) : undefined;
@@ -173,7 +174,7 @@ function Item(props: ItemProps): VNode {
     const isDefault = field.schema_types && (ZERO_VALUE.test(one.value) || field.default_values?.includes(one.value));
     const [same, other] = [escaped(one.filter), escaped(otherThan(path, one, isDefault))];
     return (
-      <li class="top-value">
+      <li class="top-value" key={one.filter}>
         <button tabIndex={-1} class="quiet" title={same} onClick={() => onCondition(same)}>
           <span class="unseen">{escaped(path)} is</span> <code class="grow cut">{text}</code>
           {one.records !== undefined && `${is_approximate ? '≥' : ''}${countText(one.records)}`}
