@@ -52,6 +52,11 @@ export function hasCode(...codes: readonly WarningCode[]): (given: Pick<Warning,
   return ({ reason }) => codes.some((code) => code === reason);
 }
 
+/** Returns each code once, as `overrule` takes them. */
+export function reasonsOf(findings: readonly Finding[]): string[] {
+  return [...new Set(findings.map(({ reason }) => reason))];
+}
+
 /** The findings that say that a view exposes more than before. `widen: true` downgrades only these to notes. */
 export const isWaivable = hasCode('shows_more', 'list_dropped', 'path_dropped');
 

@@ -6,7 +6,6 @@ import { existsSync } from 'node:fs';
 import { type Command, Option } from 'commander';
 import { refuse } from '../core/error-codes.js';
 import { FILTER_OPTION_LIST, type GivenOptions } from '../core/options/filter-options.js';
-import { refuseIn } from '../core/text-place.js';
 import type { CelNode } from '../engine/filter/dialect/cel/tree.js';
 import type { FilterTextSpec } from '../engine/scan/plan/spec.js';
 import type { FilterEntryInput } from '../api/scan-request.js';
@@ -115,7 +114,7 @@ export async function patternsOf(expression: string): Promise<{ pattern: string;
     ...childrenOf(node).flatMap(below),
     ...(node.kind === 'call' && node.name === 'matches' && textOf(node.args[1]!) !== undefined ? [node.args[1]!] : []),
   ];
-  const tree = parseCel(expression, refuseIn(expression));
+  const tree = parseCel(expression);
   return below(tree).map((node) => ({ pattern: textOf(node)!, start: node.start }));
 }
 

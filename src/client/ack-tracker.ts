@@ -8,6 +8,7 @@
  * Invariants: `done` never reaches an unfinished record and never goes back. Memory grows only with open pages that
  * have records, because an empty page just extends the previous one.
  */
+import { findFirstIndex } from '../core/binary-search.js';
 
 /** A page that has unfinished records, or follows one that has. */
 interface OpenPage {
@@ -97,14 +98,7 @@ export class AckTracker {
 
   /** Index of the first page whose last record is not below `offset`. */
   private pageOf(offset: number): number {
-    let low = 0;
-    let high = this.pages.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (this.pages[middle]!.lastRecord < offset) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return findFirstIndex(this.pages.length, (index) => this.pages[index]!.lastRecord >= offset);
   }
 
   /** Removes finished pages at the front, and moves `done` to just below the first unfinished record. */

@@ -8,7 +8,7 @@ import type { ErrorCode } from '../core/error-codes.js';
 import { faultAdvice, faultText, type NamedFault } from '../core/record/fault-advice.js';
 import type { Finding } from '../api/filter-request.js';
 import type { ProblemDocument } from '../api/problem.js';
-import { isPermanentTlsFailure } from './network/fault.js';
+import { isPermanentTlsFailure } from '../core/tls/diagnosis.js';
 
 /** The base class of the client's errors. */
 export class WinnowError extends Error {

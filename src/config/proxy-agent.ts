@@ -15,7 +15,7 @@ import { Agent, globalAgent, request as requestSecure, type RequestOptions } fro
 import { isIP, isIPv6, type Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { urlToHttpOptions } from 'node:url';
-import { HTTPS_ADVICE, NO_TUNNEL, tlsTrouble } from '../core/tls/diagnosis.js';
+import { isPermanentTlsFailure, NO_TUNNEL } from '../core/tls/diagnosis.js';
 import { unlessThrown } from '../core/unless-thrown.js';
 import { proxyFor } from './proxy-variables.js';
 
@@ -87,7 +87,7 @@ async function reach(options: RouteOptions, proxy: string, secure: (tunnel?: Soc
     const fallback = new Promise((resolve, reject) => {
       const headStart = setTimeout(resolve, HEAD_START_MS).unref();
       socket.once('connect', () => headStart.refresh());
-      direct.catch((thrown) => (isTlsRefusal(thrown) ? reject(thrown) : resolve(undefined)));
+      direct.catch((thrown) => (isPermanentTlsFailure(thrown) ? reject(thrown) : resolve(undefined)));
     });
     return Promise.any([direct, fallback.then(throughProxy)]);
   };
@@ -104,17 +104,12 @@ async function reach(options: RouteOptions, proxy: string, secure: (tunnel?: Soc
   }
 }
 
-/** True if the server was reached but TLS failed, for example because its certificate isn't trusted. */
-function isTlsRefusal(thrown: unknown): boolean {
-  return tlsTrouble(thrown, HTTPS_ADVICE)?.isFinal === true;
-}
-
 function routeError(faults: readonly NodeJS.ErrnoException[]): Error {
   const [direct, proxied] = faults;
   const tried = direct ? `directly (${codeOf(direct)}), and` : 'because';
   const why = proxied!.code === undefined ? proxied!.message : `failed (${codeOf(proxied!)})`;
   const message = `can't be reached ${tried} the proxy in HTTPS_PROXY ${why}`;
-  return faults.find(isTlsRefusal) ?? Object.assign(new Error(message), { code: NO_TUNNEL });
+  return faults.find(isPermanentTlsFailure) ?? Object.assign(new Error(message), { code: NO_TUNNEL });
 }
 
 /** `--use-env-proxy` shows only in the global agent. */

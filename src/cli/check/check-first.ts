@@ -18,7 +18,7 @@ import type { ViewDefinition, ViewFaults, ViewFilter, ViewLists } from '../../cl
 import { refuse } from '../../core/error-codes.js';
 import { newFindings } from '../../api/new-findings.js';
 import type { FilterCheck, Finding } from '../../api/filter-request.js';
-import { hasCode, isWaivable, mayOverrule, refusedFindings, withLevel } from '../../api/findings.js';
+import { hasCode, isWaivable, mayOverrule, reasonsOf, refusedFindings, withLevel } from '../../api/findings.js';
 import type { Warning } from '../../api/warnings.js';
 import { type ServiceAccess, unless } from '../admin/service-command.js';
 import { printWarnings } from '../warnings.js';
@@ -184,8 +184,4 @@ function refuseFor(findings: readonly Finding[], advice: string): never {
   const cause = findings.some(({ level }) => level === 'mistake') ? 'found a likely mistake' : "couldn't be made";
   const fact = `Nothing was changed, because a check ${cause} (${reasonsOf(findings).join(', ')}).`;
   refuse('conflict', `${fact} ${findings.every(isWaivable) ? WIDEN_ADVICE : advice}`);
-}
-
-function reasonsOf(findings: readonly Finding[]): string[] {
-  return [...new Set(findings.map(({ reason }) => reason))];
 }

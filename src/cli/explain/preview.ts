@@ -32,6 +32,7 @@ import type { Sampled } from './sample-inputs.js';
 import { schemaDepsOf, type SchemasArgument } from '../schemas-option.js';
 import { printWarnings } from '../warnings.js';
 import { cut, figure, SCHEMA_FOLDED, shown, withDetail } from '../terminal-text.js';
+import { jsonWithBigints } from '../../core/json/bigints.js';
 
 export const EXIT_DELIVERS = 0;
 export const EXIT_NONE = 1;
@@ -111,7 +112,7 @@ export function printPreview(
   const delivers = reply.matched + reply.unevaluated_count > 0;
   const caveat = reply.examined === 0 ? NONE_EXAMINED : NOT_ALL;
   const lines = [...replyLines(reply, unit), ...(!delivers && reply.sample?.is_whole === false ? ['', caveat] : [])];
-  for (const line of json === true ? [jsonText(reply)] : lines) output.out(line);
+  for (const line of json === true ? [jsonWithBigints(reply)] : lines) output.out(line);
   const ofLeftOut = adviserAfter(advise, reply.left_out, reply.examined, reply);
   for (const line of leftOutLines(reply.left_out, ofLeftOut)) output.error(line.replace(PREVIEW_HINT, FUNNEL_HINT));
   const trouble = describeAbnormalStop(reply);
@@ -119,11 +120,6 @@ export function printPreview(
   if (trouble !== undefined) troubles.push(withAdvice(trouble, reply.fault, advise), ...notes);
   for (const line of troubles) output.error(line);
   return troubles.length > 0 ? EXIT_TROUBLE : delivers ? EXIT_DELIVERS : EXIT_NONE;
-}
-
-/** One JSON object; a timestamp beyond 2^53 is decimal text, as in the service's JSON. */
-function jsonText(reply: PreviewReply): string {
-  return JSON.stringify(reply, (_key, value: unknown) => (typeof value === 'bigint' ? String(value) : value));
 }
 
 function replyLines(reply: PreviewReply, unit: string | undefined): string[] {

@@ -1,5 +1,11 @@
 /** Explains why `fetch` failed. Node names the cause in a code, and a browser doesn't. */
-import { HTTPS_ADVICE, NO_TUNNEL, type TlsAdvice, tlsTrouble } from '../../core/tls/diagnosis.js';
+import {
+  HTTPS_ADVICE,
+  isPermanentTlsFailure,
+  NO_TUNNEL,
+  type TlsAdvice,
+  tlsTrouble,
+} from '../../core/tls/diagnosis.js';
 
 const ADVICE = 'Check the address and that the service is running.';
 
@@ -30,11 +36,6 @@ export function networkFaultText(cause: unknown, request: string, advice = CLIEN
 /** False only if the request is known not to have been sent. */
 export function mayHaveArrived(cause: unknown): boolean {
   return whyNotConnected(cause) === undefined && !isPermanentTlsFailure(cause);
-}
-
-/** True if a retry would fail in the same way, as with a certificate that isn't trusted. */
-export function isPermanentTlsFailure(cause: unknown): boolean {
-  return tlsTrouble(cause, HTTPS_ADVICE)?.isFinal === true;
 }
 
 function whyNotConnected(cause: unknown): string | undefined {

@@ -12,7 +12,7 @@ import {
   type ViewFilter,
   type Warning,
 } from '../../client/client.js';
-import { isWaivable, mayOverrule, refusedFindings } from '../../api/findings.js';
+import { isWaivable, mayOverrule, reasonsOf, refusedFindings } from '../../api/findings.js';
 import { newFindings } from '../../api/new-findings.js';
 import { hidesFields } from '../../core/options/filter-options.js';
 import { Fold } from '../parts/controls.js';
@@ -173,10 +173,6 @@ export function leavesTenant(error: unknown): boolean {
 
 function listMistakes(check: FilterCheck | undefined): Finding[] {
   return check?.findings.filter(({ level }) => level === 'mistake') ?? [];
-}
-
-function reasonsOf(findings: readonly Finding[]): string[] {
-  return [...new Set(findings.map(({ reason }) => reason))];
 }
 
 /** Returns the mistakes that {@link ShownFindings} displays, so that no other part of the dialog repeats them. */

@@ -83,3 +83,8 @@ export function tlsTrouble(thrown: unknown, advice: TlsAdvice): TlsTrouble | und
     return final("has a certificate that can't be used", 'Replace it');
   return /^(ERR_(SSL|TLS)_|EPROTO$)/.test(code) ? { text: `failed in TLS (${code})`, isFinal: false } : undefined;
 }
+
+/** True if a retry would fail in the same way, as with a certificate that isn't trusted. */
+export function isPermanentTlsFailure(cause: unknown): boolean {
+  return tlsTrouble(cause, HTTPS_ADVICE)?.isFinal === true;
+}

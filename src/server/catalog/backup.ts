@@ -35,6 +35,7 @@ import {
 import { type CatalogLocation, openDatabase } from './open-catalog.js';
 import { type SavedView, type TableRow, VIEW_TABLES, viewsAmong } from './views/saved-views.js';
 import type { ViewName } from './views/view.js';
+import { jsonWithBigints } from '../../core/json/bigints.js';
 
 const FORMAT = 'winnow-catalog';
 
@@ -172,7 +173,8 @@ async function writeBackup(sql: Sql, write: (text: string) => Promise<void>): Pr
   const hash = createHash('sha256');
   let count = 0;
   const writeLines = async (values: readonly unknown[]): Promise<void> => {
-    const text = values.map((value) => `${JSON.stringify(value, bigintsAsStrings)}\n`).join('');
+    // Only a damaged catalog contains bigints.
+    const text = values.map((value) => `${jsonWithBigints(value)}\n`).join('');
     hash.update(text);
     await write(text);
   };
@@ -186,11 +188,6 @@ async function writeBackup(sql: Sql, write: (text: string) => Promise<void>): Pr
   }
   await write(`${JSON.stringify({ rows: count, sha256: hash.digest('hex') })}\n`);
   return count;
-}
-
-/** Writes bigints as strings, so that they aren't rounded. Only a damaged catalog contains any. */
-function bigintsAsStrings(_key: string, value: unknown): unknown {
-  return typeof value === 'bigint' ? String(value) : value;
 }
 
 async function* readTablePages(sql: Sql, table: string, key: readonly string[]): AsyncGenerator<readonly SqlRow[]> {

@@ -23,6 +23,7 @@ import { acceptedPermissions } from './auth/access.js';
 import { type CountedRoute, admitCaller } from './caller-limit.js';
 import { groupOf } from './routes/catalog-request.js';
 import type { RequestTrace } from './trace.js';
+import { jsonWithBigints } from '../../core/json/bigints.js';
 
 /** The parts of the service that routes use. */
 export interface RouteDeps extends Omit<AppOptions, 'catalog'> {
@@ -174,7 +175,7 @@ export function negotiateReplyType({ headers }: FastifyRequest): ObjectType {
 /** Integers above 2^53−1 are bigints. They stay integers in the binary types, and become decimal strings in JSON. */
 function encodeReply(value: object, type: ObjectType): string | Uint8Array {
   if (type !== JSON_TYPE) return type === CBOR_TYPE ? encodeCbor(value) : encodeMsgpack(value);
-  return JSON.stringify(value, (_key, member: unknown) => (typeof member === 'bigint' ? String(member) : member));
+  return jsonWithBigints(value);
 }
 
 /** Returns the query parameters. Throws `invalid_request` for an unknown or repeated one. */

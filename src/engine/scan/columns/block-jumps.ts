@@ -5,7 +5,7 @@
  * the block and gives that record's stamp. If no stamp is needed, it goes straight to the next candidate, and
  * doesn't decompress a batch without candidates.
  */
-import { type BlockRows, findFirstRow } from './block.js';
+import { type BlockRows } from './block.js';
 import { ANY_FILTER, nextRow, countAdjacentRows, type RowSet } from './block-pruner.js';
 import { CANDIDATES_NEAR_BYTES, CANDIDATES_READ_BYTES_MAX } from './limits.js';
 import { MARK_RULED_OUT } from '../../../core/record/record-marks.js';
@@ -13,6 +13,7 @@ import { startMark } from '../../source/cursor-place.js';
 import { CURSOR_FRAME } from '../../source/cursor-status.js';
 import type { FrameCursor } from '../../source/frame-cursor.js';
 import type { PrunedBlock } from './worker-columns.js';
+import { findFirstIndex } from '../../../core/binary-search.js';
 
 /** The bytes after a frame that a reader may need to see: the end of a line. */
 const LINE_END_BYTES = 2;
@@ -37,9 +38,9 @@ export class BlockJumps {
     this.candidates = candidates;
     this.filters = filters;
     this.cursor = cursor;
-    this.visibleEnd = findFirstRow(count, (row) => offsets[row]! > cursor.options.lastOffset);
+    this.visibleEnd = findFirstIndex(count, (row) => offsets[row]! > cursor.options.lastOffset);
     const { nextPosition, reachedOffset } = cursor;
-    this.row = findFirstRow(
+    this.row = findFirstIndex(
       count,
       (row) =>
         positions[row]! >= nextPosition && offsets[row]! > reachedOffset && offsets[row]! >= cursor.firstReturnedOffset,
@@ -77,7 +78,7 @@ export class BlockJumps {
   endBelow(offset: number): number {
     this.cursor.readAheadBytes = CANDIDATES_NEAR_BYTES;
     if (!this.mayJump()) return this.row;
-    return findFirstRow(this.visibleEnd, (row) => this.rows.offsets[row]! >= offset);
+    return findFirstIndex(this.visibleEnd, (row) => this.rows.offsets[row]! >= offset);
   }
 
   /** Moves past the rows before `end`. Returns false, and restores the cursor, if the block doesn't match the file. */

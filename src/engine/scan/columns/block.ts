@@ -116,15 +116,3 @@ function sums(first: number, packed: PackedIntegers): Float64Array {
   for (let at = 0; at < steps.length; at++) values[at + 1] = values[at]! + steps[at]!;
   return values;
 }
-
-/** Binary search: returns the first of `count` rows for which `isReached` is true, or `count`. */
-export function findFirstRow(count: number, isReached: (row: number) => boolean): number {
-  let low = 0;
-  let high = count;
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    if (isReached(middle)) high = middle;
-    else low = middle + 1;
-  }
-  return low;
-}

@@ -8,8 +8,9 @@
 import { SLOT_DOUBLE, SLOT_INTEGER, SLOT_STRING } from '../../../core/record/slots.js';
 import { needsTape } from '../../filter/compiled/tape-tests.js';
 import type { Leaf } from '../../filter/ir.js';
-import { CODE_NOT_KEPT, findFirstRow } from './block.js';
+import { CODE_NOT_KEPT } from './block.js';
 import { CachedValueWalker } from './value-bytes.js';
+import { findFirstIndex } from '../../../core/binary-search.js';
 
 /** A number, or UTF-8 with one character for each byte, so that `<` orders texts as the engine does. */
 export type Boundary = number | string;
@@ -101,7 +102,7 @@ export class RankedRows {
 
   private rankOf(kind: number, value: Boundary): number {
     const boundaries = typeof value === 'string' ? this.scale.texts : this.scale.numbers;
-    const below = findFirstRow(boundaries.length, (at) => boundaries[at]! >= value);
+    const below = findFirstIndex(boundaries.length, (at) => boundaries[at]! >= value);
     return kind * this.ranksPerKind + 2 * below + Number(boundaries[below] === value);
   }
 }

@@ -48,6 +48,7 @@ import type { ProgressTable } from '../progress-table.js';
 import { isInChunks } from '../scan-loop.js';
 import type { FilterHints, ScanHint } from './scan-hint.js';
 import type { ScanCursorState } from '../task.js';
+import { jsonWithBigints } from '../../../core/json/bigints.js';
 
 /** A field that no sampled record has may just be rare. A hint about it needs a complete sample of this size. */
 const RARE_FIELD_RECORDS_MIN = 100;
@@ -173,7 +174,7 @@ export class HintSampler {
         sample = this.#sampleOrGiveUp(slice, filter, sample, endsAtMs);
         if (isLongList) this.#allowance -= START_COST + this.recordsSampled - sampledBefore;
         const kept = withoutRareFields(sample);
-        const chars = kept === NO_MISTAKE ? 0 : JSON.stringify(kept, withoutBigints).length;
+        const chars = kept === NO_MISTAKE ? 0 : jsonWithBigints(kept).length;
         this.#samples.set(key, kept, key.length + chars);
       }
       if (sample!.hints.length > 0) found.set(filter, sample!.hints);
@@ -354,8 +355,4 @@ function withoutRareFields(sample: Sample): Sample {
 
 function sentenceOf(line: string): string {
   return line.charAt(0).toUpperCase() + line.slice(1) + (/[.?]$/.test(line) ? '' : '.');
-}
-
-function withoutBigints(_key: string, value: unknown): unknown {
-  return typeof value === 'bigint' ? String(value) : value;
 }

@@ -12,7 +12,7 @@ import { checkPrivateFilter } from '../../../server/catalog/views/privacy.js';
 import { refuse } from '../../../core/error-codes.js';
 import { differInCelVersion, withKeptCelVersion } from '../../../core/options/cel-version.js';
 import type { Finding } from '../../../api/filter-request.js';
-import { type Consent, isWaivable, mayOverrule, refusedFindings, withLevel } from '../../../api/findings.js';
+import { type Consent, isWaivable, mayOverrule, reasonsOf, refusedFindings, withLevel } from '../../../api/findings.js';
 import type { GroupCall, RouteCall } from '../../../server/http/route.js';
 import { authorFields, unlessNotFound } from '../../../server/http/routes/catalog-change.js';
 import { definitionIn } from '../../../server/http/routes/groups.js';
@@ -99,7 +99,7 @@ function warningsOrRefusal(
   isStrictService: boolean,
 ): Finding[] {
   const mistakes = findings.filter(({ level }) => level === 'mistake');
-  const reasons = [...new Set(mistakes.map(({ reason }) => reason))];
+  const reasons = reasonsOf(mistakes);
   const refused = refusedFindings(findings, consent);
   if (refused.length === 0) {
     if (reasons.length > 0) call.log.info({ ...authorFields(call), reasons }, 'findings overruled');

@@ -22,6 +22,7 @@ import type { ResultMemory } from '../passes/result-memory.js';
 import type { Block } from './batch-memory.js';
 import { FETCHED_RANGES_AHEAD } from './limits.js';
 import { ViewLog } from './view-log.js';
+import { indexAfter } from '../../../core/binary-search.js';
 
 /** The isolation levels of the readers that a cache serves. */
 export type Isolation = 'both' | 'committed' | 'uncommitted';
@@ -219,14 +220,14 @@ export class FetchCache {
   }
 
   fetchedRangeAt(offset: number): FetchedRange | undefined {
-    const index = this.#indexAfter(offset);
+    const index = indexAfter(this.#fetchedRanges, offset);
     const fetchedRange = index === 0 ? undefined : this.#fetchedRanges[index - 1]!;
     return fetchedRange !== undefined && offset < fetchedRange.next ? fetchedRange : undefined;
   }
 
   /** Returns the start of the first fetched range that begins after `offset`, or Infinity. */
   nextRangeStart(offset: number): number {
-    return this.#fetchedRanges[this.#indexAfter(offset)]?.from ?? Infinity;
+    return this.#fetchedRanges[indexAfter(this.#fetchedRanges, offset)]?.from ?? Infinity;
   }
 
   /**
@@ -248,7 +249,7 @@ export class FetchCache {
    * because a batch can span the boundary. Returns Infinity if there is no range to estimate from.
    */
   estimateGapBytes(offset: number): number {
-    const fetchedRange = this.#fetchedRanges[this.#indexAfter(offset)];
+    const fetchedRange = this.#fetchedRanges[indexAfter(this.#fetchedRanges, offset)];
     if (fetchedRange === undefined || fetchedRange.batches.isBroken) return Infinity;
     const { from, next, batches } = fetchedRange;
     return Math.ceil(((from - offset) * batches.bytes.length) / (next - from)) + batches.endOf(0);
@@ -257,13 +258,13 @@ export class FetchCache {
   add(fetchedRange: FetchedRange): void {
     if (fetchedRange.aborted.length > 0)
       this.#abortedEnd = Math.max(this.#abortedEnd, fetchedRange.batches.lastOffset + 1, fetchedRange.next);
-    const index = this.#indexAfter(fetchedRange.from);
+    const index = indexAfter(this.#fetchedRanges, fetchedRange.from);
     if (index === this.#fetchedRanges.length) this.#fetchedRanges.push(fetchedRange);
     else this.#fetchedRanges.splice(index, 0, fetchedRange);
   }
 
   remove(fetchedRange: FetchedRange): void {
-    const index = this.#indexAfter(fetchedRange.from) - 1;
+    const index = indexAfter(this.#fetchedRanges, fetchedRange.from) - 1;
     if (this.#fetchedRanges[index] !== fetchedRange) return;
     if (index === 0) this.#fetchedRanges.shift();
     else this.#fetchedRanges.splice(index, 1);
@@ -283,20 +284,6 @@ export class FetchCache {
     for (const reader of this.#readers) reader.leave();
     for (const view of this.#views.splice(0)) view.clear();
     for (const waitingFetch of waitingFetches) waitingFetch.checkIfDue();
-  }
-
-  #indexAfter(offset: number): number {
-    const fetchedRanges = this.#fetchedRanges;
-    // PERF: most lookups are for the last range.
-    if (fetchedRanges.length === 0 || fetchedRanges[fetchedRanges.length - 1]!.from <= offset)
-      return fetchedRanges.length;
-    let low = 0;
-    for (let high = fetchedRanges.length; low < high;) {
-      const middle = (low + high) >>> 1;
-      if (fetchedRanges[middle]!.from <= offset) low = middle + 1;
-      else high = middle;
-    }
-    return low;
   }
 }
 

@@ -19,6 +19,7 @@ import type { PlannedFilter } from '../passes/planned-filters.js';
 import { type EvaluatedRange, noCounts, type ReadyBatches } from '../passes/ready-batches.js';
 import type { KeptResult, ResultMemory } from '../passes/result-memory.js';
 import { HOLDER_BYTES, FILTERED_RANGE_BYTES } from './limits.js';
+import { indexAfter } from '../../../core/binary-search.js';
 
 /** What a view log has to know of a reader. */
 export interface ViewLogReader {
@@ -101,7 +102,7 @@ export class ViewLog {
   }
 
   filteredRangeAt(offset: number): FilteredRange | undefined {
-    const index = this.#indexAfter(offset);
+    const index = indexAfter(this.#filteredRanges, offset);
     const filteredRange = index === 0 ? undefined : this.#filteredRanges[index - 1]!;
     return filteredRange !== undefined && offset < filteredRange.next ? filteredRange : undefined;
   }
@@ -135,7 +136,7 @@ export class ViewLog {
    * Call `settle` after it. PERF: most views of a pass need all its offsets, and share `whole`.
    */
   reserve(from: number, whole: FilteredRange): FilteredRange {
-    const index = this.#indexAfter(from);
+    const index = indexAfter(this.#filteredRanges, from);
     const isLast = index === this.#filteredRanges.length;
     const next = isLast ? whole.next : Math.min(whole.next, this.#filteredRanges[index]!.from);
     const filteredRange =
@@ -158,7 +159,7 @@ export class ViewLog {
   /** Puts these filtered ranges in the place of what was reserved, unless the log was cleared meanwhile. */
   replace(reserved: FilteredRange, made: readonly FilteredRange[]): void {
     const { from, next } = reserved;
-    const index = this.#indexAfter(from) - 1;
+    const index = indexAfter(this.#filteredRanges, from) - 1;
     if (this.#filteredRanges[index] !== reserved) return;
     if (made.length === 1) this.#filteredRanges[index] = made[0]!;
     else this.#filteredRanges.splice(index, 1, ...made);
@@ -203,7 +204,7 @@ export class ViewLog {
   /** A reader has moved from `from` to `to`. Drops what it has passed, unless another needs that. */
   notePassed(from: number, to: number): void {
     const filteredRanges = this.#filteredRanges;
-    const first = Math.max(this.#indexAfter(from) - 1, 0);
+    const first = Math.max(indexAfter(this.#filteredRanges, from) - 1, 0);
     let kept = first;
     let index = first;
     for (; index < filteredRanges.length && filteredRanges[index]!.next <= to; index++) {
@@ -217,7 +218,7 @@ export class ViewLog {
   }
 
   drop(filteredRange: FilteredRange): void {
-    const index = this.#indexAfter(filteredRange.from) - 1;
+    const index = indexAfter(this.#filteredRanges, filteredRange.from) - 1;
     if (this.#filteredRanges[index] !== filteredRange) return;
     filteredRange.release(this.#memory);
     this.#filteredRanges.splice(index, 1);
@@ -243,19 +244,5 @@ export class ViewLog {
     if (content === 'filtering') return true;
     for (const { offset, reach } of this.#readers) if (offset < next && from <= reach) return true;
     return false;
-  }
-
-  #indexAfter(offset: number): number {
-    const filteredRanges = this.#filteredRanges;
-    // PERF: most lookups are for the end of the log.
-    if (filteredRanges.length === 0 || filteredRanges[filteredRanges.length - 1]!.from <= offset)
-      return filteredRanges.length;
-    let low = 0;
-    for (let high = filteredRanges.length; low < high;) {
-      const middle = (low + high) >>> 1;
-      if (filteredRanges[middle]!.from <= offset) low = middle + 1;
-      else high = middle;
-    }
-    return low;
   }
 }

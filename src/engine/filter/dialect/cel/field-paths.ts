@@ -1,7 +1,6 @@
 /** Reads a path that is written by itself, outside of an expression. */
 import { Refusal } from '../../../../core/error-codes.js';
 import type { InnerPath, NestedField, Path } from '../../../../core/record/path.js';
-import { refuseIn } from '../../../../core/text-place.js';
 import { unlessThrown } from '../../../../core/unless-thrown.js';
 import { parseCel } from './parse.js';
 import { type CelNode, pathOf } from './tree.js';
@@ -19,7 +18,7 @@ export function nestedFieldOf(text: string): NestedField | undefined {
 }
 
 function parsed(text: string): NestedField | undefined {
-  return unlessThrown(() => fieldIn(parseCel(text, refuseIn(text))), Refusal);
+  return unlessThrown(() => fieldIn(parseCel(text)), Refusal);
 }
 
 function fieldIn(node: CelNode): NestedField | undefined {

@@ -9,7 +9,7 @@ import type { parse } from '@bufbuild/cel';
 import { CEL_LIMITS } from '../../../../core/limits/expression-limits.js';
 import { lazyModule } from '../../../../core/lazy-module.js';
 import { RecentlyUsed } from '../../../../core/recently-used.js';
-import type { RefuseAt } from '../../../../core/text-place.js';
+import { type RefuseAt, refuseIn } from '../../../../core/text-place.js';
 import { parametersAt } from '../../functions/call.js';
 import type { CelFunction } from '../../functions/declaration.js';
 import { OPTIONAL_METHODS } from '../../functions/optionals.js';
@@ -51,7 +51,7 @@ const LOOPS: readonly NodeOf<'loop'>['quantifier'][] = ['exists', 'all', 'exists
 const NOT_A_VALUE =
   'An optional field is not a value yet. Add `.orValue(…)` with a default, or test it with `.hasValue()`.';
 
-export function parseCel(text: string, refuseAt: RefuseAt, isVersion1 = false): CelNode {
+export function parseCel(text: string, refuseAt: RefuseAt = refuseIn(text), isVersion1 = false): CelNode {
   refuseOver(refuseAt, 0, Buffer.byteLength(text), CEL_LIMITS.source_bytes_max, 'bytes');
   const tokens = tokensOf(text, refuseAt);
   const tokenAtOffset = new Map<number, number>();

@@ -45,7 +45,7 @@ export const TENANCY: Tenancy = {
   },
 
   tenantIn(text) {
-    const [first, ...rest] = chainedBy('&&', parsed(text));
+    const [first, ...rest] = chainedBy('&&', parseCel(text));
     const [field, literal] = first?.kind === 'call' && first.name === '==' ? first.args : [];
     if (field === undefined || !isField(field) || literal?.kind !== 'literal') return undefined;
     const { value } = literal;
@@ -55,19 +55,15 @@ export const TENANCY: Tenancy = {
   },
 
   withTenantFirst(text, condition) {
-    const operands = chainedBy('&&', parsed(text));
+    const operands = chainedBy('&&', parseCel(text));
     const found = operands.find((one) => spellingsOf(one).includes(condition));
     if (found === undefined && !operands.some((one) => one.kind === 'literal' && one.value === false)) return undefined;
-    const args = [parsed(condition), ...operands.filter((one) => one !== found)];
+    const args = [parseCel(condition), ...operands.filter((one) => one !== found)];
     return canonicalText({ ...NOWHERE, kind: 'call', name: '&&', args });
   },
 
-  leafOf: (field, regex) => expressionLeaf(parsed(field), new Patterns(field, regex, refuseIn(field))),
+  leafOf: (field, regex) => expressionLeaf(parseCel(field), new Patterns(field, regex, refuseIn(field))),
 };
-
-function parsed(text: string): CelNode {
-  return parseCel(text, refuseIn(text));
-}
 
 /** Returns the canonical text of an equality, with its sides in both orders. */
 function spellingsOf(node: CelNode): string[] {
@@ -95,7 +91,7 @@ function mentions(node: CelNode, isPart: (node: CelNode) => boolean): boolean {
  */
 function afterTenant(condition: CelNode): CelNode {
   if (mentions(condition, isPayload) || !mayFaultEarly(condition)) return condition;
-  return { ...NOWHERE, kind: 'call', name: '||', args: [...chainedBy('||', condition), parsed('payload == null')] };
+  return { ...NOWHERE, kind: 'call', name: '||', args: [...chainedBy('||', condition), parseCel('payload == null')] };
 }
 
 /** Decides by syntax alone, so that a table of tenants gives the same filters whatever the engine's limits are. */

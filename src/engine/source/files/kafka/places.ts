@@ -13,6 +13,7 @@ import { readLong } from '../../../segment/kafka/layout.js';
 import type { BatchMark } from '../listed-partition.js';
 import { fileNameOf } from '../segment-name.js';
 import { type BatchLocation, type BatchWalk, type KafkaFiles, segmentAt, withBatchWalk } from './batch-walk.js';
+import { findFirstIndex } from '../../../../core/binary-search.js';
 
 const INDEX_ENTRY_BYTES = 8;
 const TIME_ENTRY_BYTES = 12;
@@ -147,11 +148,6 @@ function lastEntry(
   const entry = new DataView(bytes.buffer);
   const isFitting = (at: number): boolean =>
     index.read(at * entryBytes, bytes, 0, entryBytes) === entryBytes && fits(entry);
-  let low = 0;
-  for (let high = Math.floor(index.length / entryBytes); low < high;) {
-    const middle = (low + high) >>> 1;
-    if (isFitting(middle)) low = middle + 1;
-    else high = middle;
-  }
-  return low > 0 && isFitting(low - 1) ? entry : undefined;
+  const fitting = findFirstIndex(Math.floor(index.length / entryBytes), (at) => !isFitting(at));
+  return fitting > 0 && isFitting(fitting - 1) ? entry : undefined;
 }

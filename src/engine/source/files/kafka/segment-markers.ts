@@ -8,6 +8,7 @@
 import { RecentlyUsed } from '../../../../core/recently-used.js';
 import type { SegmentSource } from '../../segment-source.js';
 import { BatchWalk } from './batch-walk.js';
+import { findFirstIndex } from '../../../../core/binary-search.js';
 
 /** A walk reads at least this many batches, because beginning one costs as much as reading 64 KiB. */
 const STEPS_MIN = 256;
@@ -51,13 +52,7 @@ export class SegmentMarkers {
     if (lacksMarker() && !this.isOver) this.readWhile(source, lacksMarker);
     if (lacksMarker()) return undefined;
     const markers = this.byProducer.get(producerId)!;
-    let low = 0;
-    for (let high = markers.length - 1; low < high;) {
-      const middle = (low + high) >>> 1;
-      if (Math.abs(markers[middle]!) > offset) high = middle;
-      else low = middle + 1;
-    }
-    return markers[low];
+    return markers[findFirstIndex(markers.length, (index) => Math.abs(markers[index]!) > offset)];
   }
 
   private readWhile(source: SegmentSource, goesOn: () => boolean): void {

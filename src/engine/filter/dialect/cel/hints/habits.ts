@@ -218,7 +218,7 @@ function habitsAdvice(bare: string, meant: string | undefined, fallback: string[
 
 /** Returns undefined if the text is refused. */
 export function validTree(text: string, codec: CodecName): CelNode | undefined {
-  const tree = unlessThrown(() => parseCel(text, refuseIn(text)), Refusal);
+  const tree = unlessThrown(() => parseCel(text), Refusal);
   return tree && isAllowed(() => checkCel(tree, codec, refuseIn(text))) ? tree : undefined;
 }
 

@@ -120,7 +120,7 @@ function searchSuspects(leaf: Predicate, wanted: Truth, filter: LoweredFilter, r
   const input = leaf.node === 'expression' && wanted === MATCH ? loneSearchOf(leaf) : undefined;
   if (input === undefined) return [];
   const compile = cached((condition: string) => compiled(condition, filter, regex));
-  const lower = cached((text: string) => expressionLeaf(parsed(text), new Patterns(text, regex, refuseIn(text))));
+  const lower = cached((text: string) => expressionLeaf(parseCel(text), new Patterns(text, regex, refuseIn(text))));
   const symptomIn = (record: SampledRecord): Finding => {
     const holds = (one: LoweredFilter | undefined): boolean => one !== undefined && record.truthOf(one) === MATCH;
     if (holds({ ...filter, root: leaf })) return undefined;
@@ -140,7 +140,7 @@ function suspectsIn(
 ): Suspect[] {
   if (parseTextList(span.text, refuseIn(span.text)) !== undefined) return [];
   // Fixes are made in the written text, because only that tells `a-b` from `a - b`. But they must fit on one line.
-  const oneLine = /[\t\n\f\r]/.test(span.text) ? canonicalText(parsed(span.text)) : span.text;
+  const oneLine = /[\t\n\f\r]/.test(span.text) ? canonicalText(parseCel(span.text)) : span.text;
   const text = oneLine.replace(/^("[^"\\]*"|'[^'\\]*')\s*in\s+headers$/, 'has(headers[$1])');
   const suspects: Suspect[] = [];
   const visit = (node: CelNode, above: readonly CelNode[], within: Suspect | undefined): void => {
@@ -149,7 +149,7 @@ function suspectsIn(
       (one, at): one is NodeOf<'loop'> => one.kind === 'loop' && one.where === (above[at + 1] ?? node),
     );
     const lower = cached((one: CelNode | string) =>
-      expressionLeaf(typeof one === 'string' ? parsed(one) : one, new Patterns(text, regex, refuseIn(text))),
+      expressionLeaf(typeof one === 'string' ? parseCel(one) : one, new Patterns(text, regex, refuseIn(text))),
     );
     const lists = (): ExpressionLeaf[] => loops.map(({ of }) => lower(of));
     const variables = loops.map(({ variable }) => variable);
@@ -209,7 +209,7 @@ function suspectsIn(
     for (const child of childrenOf(node))
       visit(child, [...above, node], within ?? (isHyphenated ? suspect : undefined));
   };
-  visit(parsed(text), [], undefined);
+  visit(parseCel(text), [], undefined);
   return suspects;
 }
 
@@ -254,10 +254,6 @@ function takesAsCondition(parent: CelNode, child: CelNode): boolean {
   return parent.kind === 'loop'
     ? parent.where === child && parent.quantifier !== 'map'
     : parent.kind === 'call' && /^(?:&&|\|\||!)$/.test(parent.name);
-}
-
-function parsed(text: string): CelNode {
-  return parseCel(text, refuseIn(text));
 }
 
 function compiled(text: string, filter: LoweredFilter, regex: RegexEngine): LoweredFilter | undefined {
