@@ -75,6 +75,12 @@ export function libraryOf(software: string | undefined): Library {
   return software === undefined ? UNNAMED : (LIBRARIES.find((row) => row.software.test(software)) ?? UNKNOWN);
 }
 
+/** True if the library may compare its commit with the log's start before any Fetch, and then reset, as sarama does. */
+export function mayCheckCommit(software: string | undefined): boolean {
+  const { reportsLoss, trustsCommit } = libraryOf(software);
+  return !reportsLoss && !trustsCommit;
+}
+
 /**
  * Returns the `marker` that this client can be sent, or null if the client may be kafka-go. kafka-go's Client is
  * recognised by the fetch session id −1. It hides a marker's offset too, so the application couldn't advance.

@@ -37,7 +37,7 @@ export function withRecovery(note: StartNote, fetch: NotedFetch, isAlone: boolea
     return { ...note, overtaken: { offset, answers, untilMs: nowMs + NOTE_OPEN_MS } };
   }
   if (recovery !== 'ends') return note;
-  if (!isRecovering(note, nowMs)) return note.isBelowLog ? { ...note, isBelowLog: false } : note;
+  if (!isRecovering(note, nowMs)) return note.isBelowLog === false ? note : { ...note, isBelowLog: false };
   const [lowest, highest] = note.overtaken!.answers ?? [offset, offset];
   if (highest <= offset) return { ...note, isBelowLog: false, overtaken: undefined };
   // Java may have committed its position in between, so the commit is due for a check.
@@ -48,7 +48,7 @@ export function withRecovery(note: StartNote, fetch: NotedFetch, isAlone: boolea
 /** Another group with the client id may have returned at the same offset, and be reading far beyond it. */
 function isOwnError(note: StartNote, offset: number, isAlone: boolean, nowMs: number): boolean {
   const hasJustAsked = nowMs < note.askedAtMs + START_MS;
-  if (!isAlone || note.isShared) return note.offset === offset && note.isBelowLog === true && hasJustAsked;
+  if (!isAlone || note.isShared) return note.offset === offset && note.isBelowLog !== false && hasJustAsked;
   // Retention can pass a client again, just after it has gone on at the log's start.
   return note.offset === offset || (hasJustAsked && note.offset! < offset);
 }

@@ -6,6 +6,7 @@ import {
   LOOKUPS_PER_NOTE,
   RECHECKED_MS,
   START_MS,
+  TOLD_COMMIT_MS,
 } from '../../../core/limits/start-limits.js';
 import { type Commit, commitOf, nextOffsetOf } from '../../../connectors/kafka/floor.js';
 import { noteStartForFloors, resumeOffsetOf } from './floor-notes.js';
@@ -28,7 +29,7 @@ import {
   unsavedOffsetOf,
 } from './start-rules.js';
 
-export interface AskedPartition extends Pick<StartNote, 'topic' | 'partition' | 'log' | 'mayBeBelowLog'> {
+export interface AskedPartition extends Pick<StartNote, 'topic' | 'partition' | 'log'> {
   /** What Kafka stores for the group. */
   readonly stored: Commit;
   /** For a view: what Kafka stores for the group on the source topic. */
@@ -62,8 +63,8 @@ export interface LookedUp extends Pick<StartNote, 'overtaken'> {
   readonly awaitsStart: boolean;
   /** What a replica of 0.9.0 has promised the client in place of the log's end. */
   readonly resumeOffset: number | undefined;
-  /** The lowest offset that the client was told, and that retention may have passed. Infinity if there is none. */
-  readonly uncheckedOffset: number;
+  /** The lowest offset that a recent OffsetFetch may have given the client. Infinity if there is none. */
+  readonly toldOffset: number;
 }
 
 export interface Checked extends Pick<StartNote, 'overtaken'> {
@@ -90,7 +91,7 @@ export function noteOffsetFetch(fetch: OffsetFetch): NoteStep<(number | undefine
 
 function answer(table: NoteTable, fetch: OffsetFetch, asked: AskedPartition): number | undefined {
   const { isRunning, retentionMs } = fetch;
-  const { topic, partition, log, mayBeBelowLog } = asked;
+  const { topic, partition, log } = asked;
   const notes = table.ofGroup(fetch.asker.groupDigest, topic, partition);
   const own = notes.find(({ client }) => client === fetch.asker.client);
   // A monitor may have a member's client id, and leaves again. So the note keeps the member's own connection.
@@ -119,22 +120,12 @@ function answer(table: NoteTable, fetch: OffsetFetch, asked: AskedPartition): nu
   const offset = unsaved.length > 0 ? Math.min(...unsaved) : (commit ?? inheritedOffsetOf(table, asker, asked));
   const began = notes.find((note) => note.began !== undefined)?.began;
   const due = own !== undefined && isDue(own, table.nowMs) ? own.due : undefined;
-  const isBelowLog = (offset ?? Infinity) < (log?.start ?? 0);
-  const fresh = {
-    ...asker,
-    topic,
-    partition,
-    askedAtMs: table.nowMs,
-    due,
-    offset,
-    overtaken,
-    isBelowLog,
-    mayBeBelowLog,
-  };
+  const isBelowLog = log && (offset ?? Infinity) < log.start;
+  const fresh = { ...asker, topic, partition, askedAtMs: table.nowMs, due, offset, overtaken, log, isBelowLog };
   if (commit !== undefined && offset === commit) {
     if (asker.isMember) removeFormerNotes(table, fresh);
     const isRecent = isRunning || (own?.offset === commit && table.nowMs < own.askedAtMs + START_MS / 2);
-    const isKnown = own?.basis === 'commit' && own.connection === asker.connection && isRecent && !mayBeBelowLog;
+    const isKnown = own?.basis === 'commit' && own.connection === asker.connection && isRecent;
     // A commit is at least as young as the one that it has replaced.
     const youngAsMs = own?.savedAtMs ?? 0;
     // Only a commit that has stood still for a while is safe to renew from another member's connection.
@@ -150,7 +141,7 @@ function answer(table: NoteTable, fetch: OffsetFetch, asked: AskedPartition): nu
     const earlier = own !== undefined && awaitsStart(own) ? own.unseenFromMs : undefined;
     const unseenFromMs = asker.hasGrace ? (earlier ?? table.nowMs + GRACE_START_MS) : undefined;
     const hasRivals = asked.isEarly === true;
-    table.put({ ...fresh, basis, hasRivals, log, lookups: own?.lookups, due: undefined, unseenFromMs });
+    table.put({ ...fresh, basis, hasRivals, lookups: own?.lookups, due: undefined, unseenFromMs });
   }
   return offset;
 }
@@ -203,11 +194,14 @@ export function noteLookups(client: NotedClient, connection: string, lookups: re
     );
     for (const [at, note] of after.entries()) if (note !== notes[at]) table.put(note);
     const resumeOffset = resumeOffsetOf(table, client, topic, partition);
-    const uncheckedOffset = Math.min(
-      ...notes.map((note) => (note.mayBeBelowLog ? (note.offset ?? Infinity) : Infinity)),
-    );
-    const awaitsFetch = notes.some(awaitsStart) || uncheckedOffset < Infinity;
-    return { awaitsStart: awaitsFetch, resumeOffset, uncheckedOffset, overtaken: recoveryOf(after, table.nowMs) };
+    const recent = notes.filter(({ askedAtMs }) => table.nowMs < askedAtMs + TOLD_COMMIT_MS);
+    const toldOffset = Math.min(...recent.map(({ offset = Infinity, log }) => Math.max(offset, log?.start ?? 0)));
+    return {
+      awaitsStart: notes.some(awaitsStart),
+      resumeOffset,
+      toldOffset,
+      overtaken: recoveryOf(after, table.nowMs),
+    };
   };
   return { wanted: wantedOf(client, lookups), run: (table) => lookups.map((lookup) => lookUp(table, lookup)) };
 }
@@ -232,11 +226,9 @@ export function noteFetches(
     for (const note of closed.slice(CLOSED_NOTES_MAX)) table.remove(note);
     const notes = closed.length > CLOSED_NOTES_MAX ? table.ofClient(client, fetch.topic, fetch.partition) : all;
     const [unstarted, times] = [notes.filter(awaitsStart).length, { nowMs, retentionMs }];
-    const after = notes.map((note) => {
-      const hasBegun = note.mayBeBelowLog && fetch.isFirst && (notes.length === 1 || fetch.offset === note.offset);
-      const begun = hasBegun ? { ...note, mayBeBelowLog: false } : note;
-      return afterFetch(withRecovery(begun, fetch, notes.length === 1, nowMs), fetch, unstarted, times);
-    });
+    const after = notes.map((note) =>
+      afterFetch(withRecovery(note, fetch, notes.length === 1, nowMs), fetch, unstarted, times),
+    );
     for (const [at, note] of after.entries()) if (note !== notes[at]) table.put(note);
     return {
       due: after.filter((note) => isDue(note, nowMs)).map(noteKeyOf),

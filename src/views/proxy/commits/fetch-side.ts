@@ -17,7 +17,7 @@ import { FETCH_TOPIC_IDS_FROM } from '../../../connectors/kafka/protocol/message
 import { tryRequest } from '../../../connectors/remote/retries.js';
 import type { FetchCall, FollowsFetches } from '../exchange.js';
 import { type FetchRequest, keyOf, type ReplyTopic, type RequestedPartition } from '../fetch-messages.js';
-import { libraryOf } from '../libraries.js';
+import { libraryOf, mayCheckCommit } from '../libraries.js';
 import { LOG_END, LOG_START } from '../views/offsets.js';
 import type { ClientOfConnection, GroupKeeper } from './group-keeper.js';
 import { Overtaken } from './overtaken.js';
@@ -38,12 +38,6 @@ export interface ListedOffset {
   readonly index: number;
   readonly timeMs: bigint;
   readonly offset: number;
-}
-
-/** An offset that replaces the broker's answer. With `onlyIfDeleted`, it does so only if retention has passed it. */
-interface LowerAnswer {
-  readonly offset: number;
-  readonly onlyIfDeleted?: true;
 }
 
 /** What the connection has done in one partition. */
@@ -155,8 +149,8 @@ export class FetchSide implements FollowsFetches {
    * Returns, for each of `listed`, a lower offset that the client must be told instead, if there is one. Returns
    * undefined if the catalog fails, so that the client must ask again.
    */
-  async noteListOffsets(listed: readonly ListedOffset[]): Promise<(LowerAnswer | undefined)[] | undefined> {
-    const { keeper, clock } = this.#options;
+  async noteListOffsets(listed: readonly ListedOffset[]): Promise<(number | undefined)[] | undefined> {
+    const { keeper, clock, client } = this.#options;
     const readings = listed.map(({ topic, index }) => this.#readingOf(topic, index));
     const lookups = listed.map(({ topic, index, timeMs, offset }, at): Lookup => {
       const reading = readings[at]!;
@@ -175,12 +169,11 @@ export class FetchSide implements FollowsFetches {
       const reading = readings[at]!;
       // A connection can outlive a group's commit, or go on to read for another group.
       if (found?.[at]!.awaitsStart && !reading.isFirst) Object.assign(reading, { isFirst: true, checkAtMs: 0 });
-      if (timeMs === LOG_START) return undefined;
-      if (found?.[at]!.overtaken) reading.overtaken ??= new Overtaken(found[at].overtaken, clock.nowMs());
-      const { resumeOffset, uncheckedOffset = Infinity } = found?.[at] ?? {};
-      const lower = reading.overtaken?.noteAnswer(offset) ?? (timeMs === LOG_END ? resumeOffset : undefined);
-      if (lower !== undefined) return { offset: lower };
-      return uncheckedOffset < Infinity ? { offset: uncheckedOffset, onlyIfDeleted: true } : undefined;
+      const { resumeOffset, overtaken, toldOffset = Infinity } = found?.[at] ?? {};
+      // The client then takes its commit for valid, and fetches there. That Fetch is moved into the log.
+      if (timeMs === LOG_START) return toldOffset < offset && mayCheckCommit(client.software) ? toldOffset : undefined;
+      if (overtaken) reading.overtaken ??= new Overtaken(overtaken, clock.nowMs());
+      return reading.overtaken?.noteAnswer(offset) ?? (timeMs === LOG_END ? resumeOffset : undefined);
     });
   }
 

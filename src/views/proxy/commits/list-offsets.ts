@@ -1,7 +1,7 @@
 /**
  * Shows a ListOffsets reply to `fetch-side.ts`, and lowers the answers with which a reset would skip matches.
  *
- * Invariant: an answer is only ever lowered, and never below the log's start.
+ * Invariant: an answer is only ever lowered, and only the log's start itself is ever lowered below that start.
  */
 import { KAFKA_ERRORS } from '../../../connectors/kafka/protocol/error-codes.js';
 import type { ValueOf } from '../../../connectors/kafka/protocol/fields.js';
@@ -46,8 +46,7 @@ export async function lowerOffsets(call: HandledCall, body: Buffer): Promise<Uin
   for (const [at, one] of listed.entries()) {
     if (lower !== undefined && lower[at] === undefined) continue;
     const start = starts?.get(keyOf(one));
-    const { offset: wanted = 0, onlyIfDeleted } = lower?.[at] ?? {};
-    const offset = onlyIfDeleted && wanted >= (start ?? 0) ? one.offset : Math.max(wanted, start ?? 0);
+    const offset = Math.max(lower?.[at] ?? 0, one.timeMs === LOG_START ? 0 : (start ?? 0));
     if (start === undefined) changes.set(keyOf(one), { error: TRY_AGAIN });
     // The broker's leader epoch belongs to the true offset, so it is left out.
     else if (offset < one.offset) changes.set(keyOf(one), { offset, offsets: [BigInt(offset)] });

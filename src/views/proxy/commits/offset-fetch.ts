@@ -18,7 +18,7 @@ import { OFFSET_FETCH_FULL } from '../../../connectors/kafka/protocol/group-mess
 import { ifReadable } from '../../../connectors/kafka/protocol/message-reader.js';
 import { keyOf } from '../fetch-messages.js';
 import type { HandledCall } from '../handled-call.js';
-import { libraryOf } from '../libraries.js';
+import { mayCheckCommit } from '../libraries.js';
 import { findBases } from '../views/bases.js';
 import { Unanswered } from './group-commits.js';
 import type { GroupSide } from './group-side.js';
@@ -94,10 +94,9 @@ async function answerConsumer(
     throw new Unanswered("the catalog hasn't said which topics are views");
   if (!side.noteTopics(group, [...topics.keys()])) return undefined;
   const { keeper, client } = side.options;
-  // A client that may compare its commit with the log's start before any Fetch is moved to that start now. If Winnow's
-  // own principal can't find the start, `list-offsets.ts` moves the client when it resets.
-  const { reportsLoss, trustsCommit } = libraryOf(client.software);
-  const isRaised = !reportsLoss && !trustsCommit;
+  // Such a client is moved to the log's start now. If that start is unknown, or moves on before the client has asked for
+  // it, `fetch-side.ts` gives the client its commit as the start.
+  const isRaised = mayCheckCommit(client.software);
   const asked: AskedPartition[] = [];
   for (const [topic, { partitions }] of topics) {
     if (!side.isFiltered(topic, group)) continue;
@@ -116,15 +115,15 @@ async function answerConsumer(
       const log = logs![stored.index];
       const logStart = { offset: BigInt(log?.start ?? 0), metadata: '' };
       const source = found && { topic: found.topic, stored: sources!.isSwitch ? found : logStart };
-      asked.push({ topic, partition: stored.index, stored, log, source, mayBeBelowLog: isRaised && !log });
+      asked.push({ topic, partition: stored.index, stored, log, source });
     }
   }
   if (asked.length === 0) return undefined;
   const noted = await keeper.unlessStalled(side.noteCommits(group, asked));
   const offsets = noted ?? asked.map(({ stored }) => commitOf(stored));
   // A member with a usable commit may read, because its next heartbeat makes the note. With `assign()` nothing would.
-  const isUsable = ({ log, mayBeBelowLog }: AskedPartition, at: number): boolean =>
-    !mayBeBelowLog && (offsets[at] ?? -1) >= (log?.start ?? 0);
+  const isUsable = ({ log }: AskedPartition, at: number): boolean =>
+    (offsets[at] ?? -1) >= (log?.start ?? (isRaised ? Infinity : 0));
   if (noted === undefined && !(side.memberOf(group) && asked.every(isUsable)))
     throw new Unanswered("the catalog hasn't taken note of its start");
   const answers = new Map<string, number>();

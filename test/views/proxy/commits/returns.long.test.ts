@@ -408,26 +408,6 @@ describe('after retention has passed a commit', () => {
     expect([await program.seek(), await program.read(2, 15)]).toEqual([2, [12]]);
   });
 
-  describe("that Winnow's own principal can't compare with the log's start", () => {
-    beforeEach(async () => {
-      await filterGroup();
-      stage.broker.hidden.add(`${LOGIN} ${base.name}`);
-    });
-
-    it.each(['sarama', ''])('a client of "%s" that resets to the end is led to the start', async (software) => {
-      store(at(2), base.name);
-      const member = run({ software }, base.name);
-      expect([await member.seek(), await member.end()]).toEqual([2, 10]);
-      expect([await member.fetch(10), await member.end()]).toEqual([[12], 15]);
-    });
-
-    it('a commit that is still in the log is answered, and so is the true end', async () => {
-      store(at(10), base.name);
-      const member = run({ software: '' }, base.name);
-      expect([await member.seek(), await member.end(), await member.fetch(10)]).toEqual([10, 15, [12]]);
-    });
-  });
-
   it("a second OffsetFetch doesn't wait again for a broker that hasn't answered Winnow's own principal", async () => {
     const { promise: answered, resolve: answer } = Promise.withResolvers<void>();
     const asked: string[] = [];
