@@ -16,6 +16,7 @@ import { covers, listedText, type RecordPath, rulesOf } from '../../../engine/sc
 import { copyKeptPaths } from '../../../engine/scan/plan/unlisted-fields.js';
 import { CHANGED_FIELDS } from './change-events.js';
 import { NOTED_MAX } from './effects.js';
+import type { FeedSample } from './feed-sample.js';
 import { hidesEveryMember } from './field-tree.js';
 import { wholeListAdvice } from './list-advice.js';
 
@@ -25,6 +26,7 @@ type Steps = readonly Step[];
 export interface FoundEvents {
   readonly events: ReadonlySet<string>;
   readonly knowsPayload: boolean;
+  readonly feed: Pick<FeedSample, 'kind'>;
 }
 
 /** One object, such as the row or its `address`, in two versions of the row. */
@@ -55,7 +57,9 @@ export function withSameColumns(found: FoundEvents, paths: readonly RecordPath[]
 function closeGaps(gaps: readonly Gap[], paths: readonly RecordPath[]): RecordPath[] {
   const isTooWide = (path: RecordPath): boolean =>
     path.list === 'keep' &&
-    gaps.some(({ whole }) => covers(path, { ...path, part: 'payload', steps: [...whole, EVERY_KEY] }));
+    gaps.some(({ whole }) =>
+      covers(path, { ...path, part: 'payload', steps: [...whole, ...path.steps.map(() => EVERY_KEY)] }),
+    );
   const added = gaps.flatMap(({ whole, partial }) => copyKeptPaths(paths, partial, whole));
   return [...paths.filter((path) => !isTooWide(path)), ...added];
 }
@@ -64,33 +68,38 @@ function findGaps(found: FoundEvents, paths: readonly RecordPath[]): Gap[] {
   if (!paths.some(({ list }) => list === 'keep')) return [];
   const { payload } = rulesOf(paths);
   const listed = paths.filter(({ list, part }) => list !== 'hide' && part === 'payload');
-  const gaps = new Map<string, Gap>();
-  for (const versions of findVersions(found, listed)) {
-    for (const { steps } of listed) {
-      const own = versions.find((version) => version.every((step, at) => steps[at] === step));
-      if (own === undefined) continue;
-      for (const other of versions) {
-        let [ofOwn, ofOther] = [own.reduce(ruleAfter, payload), other.reduce(ruleAfter, payload)];
-        for (let at = own.length; at < steps.length && gaps.size < NOTED_MAX; at++) {
-          if (picksFields(ofOwn) && deliversEveryField(ofOther)) {
-            const gap = { partial: steps.slice(0, at), whole: [...other, ...steps.slice(own.length, at)] };
-            gaps.set(JSON.stringify(gap), gap);
-          }
-          [ofOwn, ofOther] = [ruleAfter(ofOwn, steps[at]!), ruleAfter(ofOther, steps[at]!)];
-        }
-      }
-    }
-  }
-  return [...gaps.values()];
+  const keepsBelow = (object: Steps): boolean =>
+    listed.some(
+      ({ list, steps }) => list === 'keep' && object.every((step, at) => steps[at] === step || steps[at] === EVERY_KEY),
+    );
+  const gaps: Gap[] = [];
+  // Wildcards can lead to the same two rules in very many ways.
+  const compared = new Map<FieldRule, Set<FieldRule>>();
+  const compare = (partial: Steps, whole: Steps): void => {
+    const [ofOwn, ofOther] = [partial.reduce(ruleAfter, payload), whole.reduce(ruleAfter, payload)];
+    const others = compared.getOrInsert(ofOwn, new Set());
+    if (ofOwn.action !== 'enter' || ofOwn.keepsUnlisted || others.has(ofOther) || gaps.length >= NOTED_MAX) return;
+    if (picksFields(ofOwn) && deliversEveryField(ofOther) && keepsBelow(partial)) gaps.push({ partial, whole });
+    else others.add(ofOther);
+    for (const step of new Set([...ofOwn.names, ...ofOther.names, EVERY_KEY]))
+      compare([...partial, step], [...whole, step]);
+  };
+  for (const versions of findVersions(found, listed))
+    for (const own of versions) for (const other of versions) if (own !== other) compare(own, other);
+  return gaps;
 }
 
-/** Returns the paths of each event's versions. Without a record or schema, any listed `before` or `after` is a row. */
-function findVersions({ events, knowsPayload }: FoundEvents, listed: readonly RecordPath[]): Steps[][] {
+/**
+ * Returns the paths of each event's versions. Without a record or schema, or with only events that have no row, such as
+ * a truncation, any listed `before` or `after` is a row.
+ */
+function findVersions({ events, knowsPayload, feed }: FoundEvents, listed: readonly RecordPath[]): Steps[][] {
   const assumed = listed.flatMap(({ steps }) => {
     const at = steps.findIndex((step) => step === DEBEZIUM.row || step === DEBEZIUM.oldRow);
     return at < 0 ? [] : JSON.stringify([...steps.slice(0, at), DEBEZIUM.oldRow]);
   });
-  return [...(knowsPayload ? events : new Set(assumed))].slice(0, NOTED_MAX).map((text) => {
+  const isKnown = knowsPayload && (events.size > 0 || feed.kind === undefined);
+  return [...(isKnown ? events : new Set(assumed))].slice(0, NOTED_MAX).map((text) => {
     const oldRow: Steps = JSON.parse(text);
     const { row } = CHANGE_FEEDS.find((feed) => feed.oldRow === oldRow.at(-1))!;
     return [oldRow, ...[[row!], CHANGED_FIELDS].map((steps) => [...oldRow.slice(0, -1), ...steps])];
@@ -107,7 +116,9 @@ function picksFields(rule: FieldRule): boolean {
   return rule.action === 'enter' && rule.unnamed.action === 'hide' && !hidesEveryMember(rule);
 }
 
+/** Also true for `before.*.*`, which delivers all fields of each column that is an object. */
 function deliversEveryField(rule: FieldRule): boolean {
-  const { action, keepsUnlisted } = ruleAfter(rule, EVERY_KEY);
-  return keepsUnlisted && action !== 'hide' && action !== 'hash';
+  const member = ruleAfter(rule, EVERY_KEY);
+  if (member.action === 'hide' || member.action === 'hash') return false;
+  return member.keepsUnlisted || deliversEveryField(member);
 }
