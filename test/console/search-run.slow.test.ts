@@ -433,6 +433,19 @@ test('a count fills in as it runs, and counts nothing twice when it goes on afte
   expect(job.counts!.fields.get('a')!.values).toEqual(new Map([['7', 7]]));
 });
 
+test('a count starts again with longer intervals if times are out of order, and overflow the counts', async () => {
+  const service = new Service();
+  const job = new CountRun(service.winnow, QUESTION, { paths: [], split: undefined }, () => undefined);
+  const days = Array.from({ length: 20 }, (_, day) => ({ timestamp: (1 + day) * 86_400e6, count: 1 }));
+  await settled(job.resume());
+  for (const edge of service.requests.slice(0, 2)) await edge.send(begin(0, 9), record(0));
+  await service.last.send(begin(0, 9), progress({ matched: 30 }, { counts: days, counts_approximate: true }));
+  expect(service.requests).toHaveLength(4);
+  await service.last.send(begin(0, 9), end('end_of_range', { matched: 20 }, { counts: days }));
+  expect(job.counts).toMatchObject({ matches: 20, isApproximate: false, everyMs: 30 * 60_000 });
+  expect([job.isBusy, job.reading!.isComplete]).toEqual([false, true]);
+});
+
 test('a count on a slow machine goes on by itself, however long it takes', async () => {
   const service = new Service();
   const job = new CountRun(service.winnow, QUESTION, { paths: [], split: undefined }, () => undefined);

@@ -6,8 +6,8 @@ import { SearchReader } from '../search/reading.js';
 import { intervalFor } from './chart.js';
 import { type CountPlan, countsOfProgress, type MatchCounts } from './match-counts.js';
 
-/** One record at each end of the range isn't enough: a log file may begin or end with lines that have no time. */
-const EDGE_RECORDS = 100;
+/** One record at each end of the range isn't enough: a log file may begin with up to 1,000 lines without a time. */
+const EDGE_RECORDS = 1000;
 
 export class CountRun {
   /** Both are undefined until the service has answered. */
@@ -19,6 +19,8 @@ export class CountRun {
   readonly #plan: CountPlan;
   readonly #onChange: () => void;
   #running: AbortController | undefined;
+  /** The length of the intervals, in ms. The count starts again if this grows. */
+  #everyMs = 0;
 
   constructor(winnow: Pick<Winnow, 'search'>, question: SearchQuery, plan: CountPlan, onChange: () => void) {
     this.#winnow = winnow;
@@ -38,9 +40,12 @@ export class CountRun {
     this.error = undefined;
     this.#onChange();
     try {
-      this.reading ??= await this.#open(signal);
-      signal.throwIfAborted();
-      await this.reading.read(Infinity);
+      this.#everyMs ||= await this.#guessIntervalMs(signal);
+      do {
+        signal.throwIfAborted();
+        if (this.reading?.options.every_ms !== this.#everyMs) this.reading = this.#open();
+        await this.reading.read(Infinity);
+      } while (this.reading.options.every_ms !== this.#everyMs);
       this.error = this.reading.error;
     } catch (thrown) {
       if (!signal.aborted) this.error = errorOf(thrown);
@@ -54,10 +59,8 @@ export class CountRun {
     this.reading?.stop();
   }
 
-  async #open(signal: AbortSignal): Promise<SearchReader> {
-    const { paths, split } = this.#plan;
-    const [firstMs, lastMs] = await Promise.all([this.#edgeMs('oldest', signal), this.#edgeMs('newest', signal)]);
-    const everyMs = intervalFor(firstMs, lastMs, split !== undefined);
+  #open(): SearchReader {
+    const [{ paths, split }, everyMs] = [this.#plan, this.#everyMs];
     const options = {
       ...this.#question,
       every_ms: everyMs,
@@ -66,8 +69,26 @@ export class CountRun {
     };
     return new SearchReader(this.#winnow, options, {
       onChange: this.#onChange,
-      onProgress: (progress) => void (this.counts = countsOfProgress(progress, everyMs)),
+      onProgress: (progress) => {
+        this.counts = countsOfProgress(progress, everyMs);
+        if (this.counts.isApproximate) this.#widenIntervals(this.counts);
+      },
     });
+  }
+
+  /** If times are out of order, the range's ends suggest more intervals than the service keeps. Outliers are ignored. */
+  #widenIntervals({ intervals, everyMs }: MatchCounts): void {
+    const starts = intervals.flatMap(({ startMs }) => (startMs > 0 ? startMs : [])).toSorted((a, b) => a - b);
+    const outliers = Math.floor(starts.length / 10);
+    const longerMs = intervalFor(starts[outliers] ?? 0, starts.at(-1 - outliers) ?? 0, this.#plan.split !== undefined);
+    if (longerMs <= everyMs) return;
+    this.#everyMs = longerMs;
+    this.reading!.stop();
+  }
+
+  async #guessIntervalMs(signal: AbortSignal): Promise<number> {
+    const [firstMs, lastMs] = await Promise.all([this.#edgeMs('oldest', signal), this.#edgeMs('newest', signal)]);
+    return intervalFor(firstMs, lastMs, this.#plan.split !== undefined);
   }
 
   /** The range's first or last time. The intervals must be chosen before the count starts. */
