@@ -71,7 +71,9 @@ async function scanAndCheck(address: string, oldest: number): Promise<void> {
     throw new Error(`Join ${oldest} got a wrong reply, with status ${response.status}: ${text.slice(0, 500)}`);
 }
 
-const service = await startService({ ...PATIENT_SETTINGS, WINNOW_POOL_WORKERS: options.workers });
+// By default the caches and the heap grow with the machine's memory, and so would the time that they take to fill.
+const settings = { WINNOW_POOL_WORKERS: options.workers, WINNOW_MEMORY_MAX: '1GiB' };
+const service = await startService({ ...PATIENT_SETTINGS, ...settings });
 try {
   const { address } = service;
   const samples: Sample[] = [];
