@@ -58,6 +58,8 @@ async function soak(): Promise<void> {
   const service = await startService({
     ...PATIENT_SETTINGS,
     WINNOW_STORES_DATA: folder,
+    // By default the caches and the heaps grow with the machine's memory.
+    WINNOW_MEMORY_MAX: '1GiB',
     WINNOW_POOL_ENGINE: options.engine,
     WINNOW_POOL_WORKERS: options.workers,
   });

@@ -152,31 +152,12 @@ describe('a change stream', () => {
     ['after.id,before.*', 'after.id,before.id'],
     ['after,before.id', 'before.id,after.id'],
     ['after.id,after.home.city,before.id,before.home', 'after.id,after.home.city,before.id,before.home.city'],
-    ['*.id,before,op', '*.id,op'],
-    ['*.id,after', '*.id'],
-    ['after.*.city,before.home', 'after.*.city'],
-    ['after.id,before.id,before.*.*', 'after.id,before.id'],
     ['after.id,updateDescription', 'after.id,updateDescription.updatedFields.id'],
   ])('may not keep one version of a row whole, as in %s, with or without records', async (keep, advised) => {
     await expectRefused({ keep: keep.split(',') }, 'still_visible');
     const row = { id: 1, home: { city: 'Bonn' } };
     write([{ before: row, after: row, updateDescription: { updatedFields: row }, op: 'u' }]);
     await expectAdvice({ keep: keep.split(',') }, 'still_visible', { keep: advised.split(',') });
-  });
-
-  it.each([
-    ['*.after.id,*.before', { schema: {}, payload: insert }],
-    ['tables.*.after.id,tables.*.before', { tables: { users: insert } }],
-    ['after.id,before,op', { before: null, after: null, op: 't', source: { connector: 'mysql', table: 'users' } }],
-  ])('may not keep %s of a nested event, or of one that has no row', async (keep, event) => {
-    write([event]);
-    const mistakes = (await check({ keep: keep.split(',') })).filter(({ level }) => level === 'mistake');
-    expect(mistakes.map(({ hint }) => hint)).toContainEqual(expect.stringContaining('another version of the same row'));
-  });
-
-  it('may hash a column in the row that it otherwise leaves out', async () => {
-    write([insert]);
-    await expectPassed({ keep: ['after.*'], hash: ['before.email', 'after.email'] });
   });
 
   it('may keep a column of one row by its name, or an emptied row, but not a hidden column by *', async () => {

@@ -101,7 +101,7 @@ function findVersions({ events, knowsPayload, feed }: FoundEvents, listed: reado
   const isKnown = knowsPayload && (events.size > 0 || feed.kind === undefined);
   return [...(isKnown ? events : new Set(assumed))].slice(0, NOTED_MAX).map((text) => {
     const oldRow: Steps = JSON.parse(text);
-    const { row } = CHANGE_FEEDS.find((feed) => feed.oldRow === oldRow.at(-1))!;
+    const { row } = CHANGE_FEEDS.find((kind) => kind.oldRow === oldRow.at(-1))!;
     return [oldRow, ...[[row!], CHANGED_FIELDS].map((steps) => [...oldRow.slice(0, -1), ...steps])];
   });
 }
