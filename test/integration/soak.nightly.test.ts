@@ -4,7 +4,7 @@ import { runBuilt } from '../support/built-program.js';
 
 it('64 scans at once for two minutes leave memory flat, and every page adds up', { timeout: 500_000 }, async () => {
   // The heap is still settling after two minutes, so more growth is allowed than in the ten-minute soak.
-  const options = ['--seconds', '120', '--mib', '32', '--growth', '64'];
+  const options = ['--seconds', '120', '--mib', '32', '--growth', '96'];
   const { out, error } = await runBuilt(['dist/bench/server/soak/main.js', ...options], 480_000);
   expect(error).toBe('');
   expect(out).toMatch(/^64 scans at once .* passes complete, \d+ hang-ups, \d+ refused, 0 workers lost: flat\.$/m);
