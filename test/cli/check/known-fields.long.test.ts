@@ -90,9 +90,7 @@ async function expectRefused(lists: Lists, ...reasons: string[]): Promise<string
   return hints;
 }
 
-async function expectPassed(lists: Lists): Promise<void> {
-  await expectRefused(lists);
-}
+const expectPassed = (lists: Lists): Promise<string> => expectRefused(lists);
 
 /** Expects one kind of mistake, whose advice has these lists, and that they then pass. */
 async function expectAdvice(lists: Lists, reason: string, advised: Lists): Promise<void> {
@@ -153,7 +151,9 @@ describe('a change stream', () => {
     ['after,before.id', 'before.id,after.id'],
     ['after.id,after.home.city,before.id,before.home', 'after.id,after.home.city,before.id,before.home.city'],
     ['after.id,updateDescription', 'after.id,updateDescription.updatedFields.id'],
-  ])('may not keep one version of a row whole, as in %s, with or without records', async (keep, advised) => {
+  ])('may not keep one version of a row whole, as in %s, with or without rows', async (keep, advised) => {
+    await expectRefused({ keep: keep.split(',') }, 'still_visible');
+    write([{ before: null, after: null, updateDescription: null, op: 't' }]);
     await expectRefused({ keep: keep.split(',') }, 'still_visible');
     const row = { id: 1, home: { city: 'Bonn' } };
     write([{ before: row, after: row, updateDescription: { updatedFields: row }, op: 'u' }]);

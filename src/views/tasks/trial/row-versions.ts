@@ -16,8 +16,7 @@ import { covers, listedText, type RecordPath, rulesOf } from '../../../engine/sc
 import { copyKeptPaths } from '../../../engine/scan/plan/unlisted-fields.js';
 import { CHANGED_FIELDS } from './change-events.js';
 import { NOTED_MAX } from './effects.js';
-import type { FeedSample } from './feed-sample.js';
-import { hidesEveryMember } from './field-tree.js';
+import { type Field, hidesEveryMember } from './field-tree.js';
 import { wholeListAdvice } from './list-advice.js';
 
 type Steps = readonly Step[];
@@ -26,13 +25,22 @@ type Steps = readonly Step[];
 export interface FoundEvents {
   readonly events: ReadonlySet<string>;
   readonly knowsPayload: boolean;
-  readonly feed: Pick<FeedSample, 'kind'>;
 }
 
 /** One object, such as the row or its `address`, in two versions of the row. */
 interface Gap {
   readonly whole: Steps;
   readonly partial: Steps;
+}
+
+/** Returns the old rows of change events. An event without a row, such as a truncation, has null in both places. */
+export function findOldRows(fields: readonly Field[]): Field[] {
+  const isNull = ({ steps, contents }: Field, name: string): boolean =>
+    steps.at(-1) === name && contents.length > 0 && contents.every(({ isEmpty, isImplied }) => isEmpty || isImplied);
+  const rowless = new Set(fields.filter((field) => isNull(field, DEBEZIUM.row)).map(({ outer }) => outer));
+  return fields.filter(
+    (field) => field.image === 'before' || (isNull(field, DEBEZIUM.oldRow) && rowless.has(field.outer)),
+  );
 }
 
 export function rowVersionFindings(found: FoundEvents, paths: readonly RecordPath[]): Finding[] {
@@ -89,17 +97,13 @@ function findGaps(found: FoundEvents, paths: readonly RecordPath[]): Gap[] {
   return gaps;
 }
 
-/**
- * Returns the paths of each event's versions. Without a record or schema, or with only events that have no row, such as
- * a truncation, any listed `before` or `after` is a row.
- */
-function findVersions({ events, knowsPayload, feed }: FoundEvents, listed: readonly RecordPath[]): Steps[][] {
+/** Returns the paths of each event's versions. Without a record or schema, any listed `before` or `after` is a row. */
+function findVersions({ events, knowsPayload }: FoundEvents, listed: readonly RecordPath[]): Steps[][] {
   const assumed = listed.flatMap(({ steps }) => {
     const at = steps.findIndex((step) => step === DEBEZIUM.row || step === DEBEZIUM.oldRow);
     return at < 0 ? [] : JSON.stringify([...steps.slice(0, at), DEBEZIUM.oldRow]);
   });
-  const isKnown = knowsPayload && (events.size > 0 || feed.kind === undefined);
-  return [...(isKnown ? events : new Set(assumed))].slice(0, NOTED_MAX).map((text) => {
+  return [...(knowsPayload ? events : new Set(assumed))].slice(0, NOTED_MAX).map((text) => {
     const oldRow: Steps = JSON.parse(text);
     const { row } = CHANGE_FEEDS.find((kind) => kind.oldRow === oldRow.at(-1))!;
     return [oldRow, ...[[row!], CHANGED_FIELDS].map((steps) => [...oldRow.slice(0, -1), ...steps])];

@@ -55,6 +55,7 @@ import { noteNamesakes } from './part-namesakes.js';
 import { deleteFindings, type HoldsFor, mayMatchDelete, modelJudge } from './passing-deletes.js';
 import { gapNotes, type IsEvent, passingGaps, rejectedRowNotes } from './private-notes.js';
 import { recordTree } from './record-tree.js';
+import { findOldRows } from './row-versions.js';
 import { noteSchemaTraps } from './schema-traps.js';
 import { likelyType, schemaTree } from './schema-tree.js';
 import { trialFindings } from './trial-findings.js';
@@ -295,8 +296,8 @@ class TrialProgram extends ExplainingProgram {
     found.knowsPayload ||= tree.payload !== undefined;
     seekPaths(found.missing, paths, tree, fields);
     noteNamesakes(found.namesakes, paths, fields);
-    for (const { image, steps } of fields)
-      if (image === 'before' && found.events.size < NOTED_MAX) found.events.add(JSON.stringify(steps));
+    for (const { steps } of findOldRows(fields))
+      if (found.events.size < NOTED_MAX) found.events.add(JSON.stringify(steps));
     return fields;
   }
 

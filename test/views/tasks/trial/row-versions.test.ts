@@ -1,6 +1,5 @@
 /** Wildcards in `keep` that deliver one version of a change event's row whole. `known-fields` tests plain paths. */
 import { expect, it } from 'vitest';
-import { DEBEZIUM } from '../../../../src/core/record/change-feeds.js';
 import { pathsOf } from '../../../../src/engine/scan/plan/field-lists.js';
 import {
   type FoundEvents,
@@ -9,10 +8,8 @@ import {
 } from '../../../../src/views/tasks/trial/row-versions.js';
 
 function eventsAt(...event: string[]): FoundEvents {
-  return { events: new Set([JSON.stringify([...event, 'before'])]), knowsPayload: true, feed: { kind: DEBEZIUM } };
+  return { events: new Set([JSON.stringify([...event, 'before'])]), knowsPayload: true };
 }
-
-const ONLY_TRUNCATIONS = { ...eventsAt(), events: new Set<string>() };
 
 it.each([
   ['*.id,before,op', '*.id,op', eventsAt()],
@@ -21,7 +18,6 @@ it.each([
   ['after.id,before.id,before.*.*', 'after.id,before.id', eventsAt()],
   ['*.after.id,*.before', '*.after.id', eventsAt('payload')],
   ['tables.*.after.id,tables.*.before', 'tables.*.after.id', eventsAt('tables', 'users')],
-  ['after.id,before', 'after.id,before.id', ONLY_TRUNCATIONS],
 ])('%s is a mistake, and its correction %s is none', (keep, corrected, found) => {
   const paths = pathsOf({ keep: keep.split(',') });
   expect(rowVersionFindings(found, paths)).toMatchObject([{ level: 'mistake', reason: 'still_visible' }]);
@@ -38,8 +34,4 @@ it.each([
   { keep: ['*'], hide: ['**.email'] },
 ])('%j is no mistake', (lists) => {
   expect(rowVersionFindings(eventsAt(), pathsOf(lists))).toEqual([]);
-});
-
-it('a topic without change events may have fields with those names', () => {
-  expect(rowVersionFindings({ ...ONLY_TRUNCATIONS, feed: {} }, pathsOf({ keep: ['after.id', 'before'] }))).toEqual([]);
 });
