@@ -183,7 +183,9 @@ export function afterCommit(
     case 'found': {
       // Java may commit its position before Winnow does. The group has begun there all the same.
       const began = outcome.offset === note.offset ? beginningOf(note) : note.began;
-      return { ...saved, offset: outcome.offset ?? note.offset, began, startsUntilMs: undefined };
+      const offset = outcome.offset ?? note.offset;
+      const isBelowLog = offset === note.offset && note.isBelowLog;
+      return { ...saved, offset, began, isBelowLog, startsUntilMs: undefined };
     }
     case 'refused':
       return { ...note, unsavedAtMs: nowMs, due: undefined };

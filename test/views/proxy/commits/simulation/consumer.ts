@@ -334,11 +334,15 @@ export class Consumer {
     return this.group.settings.sharedId === undefined && !this.#world.hasCatalogFailed;
   }
 
-  #checkFirstReply({ index, asked }: Reading, from: number): void {
+  #checkFirstReply({ index, asked, controlPosition }: Reading, from: number): void {
     const { coordinator, slowChance } = this.#world;
     const canCommit = asked!.connection.isOpen && asked!.generation === this.group.state.generation && slowChance === 0;
     const commit = coordinator.commits.get(this.group.keyOf(index))?.offset ?? 0n;
-    if (canCommit && !this.#world.hasCatalogFailed && commit > from && !this.group.progress[index]!.isProgramsCommit)
+    const { isProgramsCommit, wasOutOfRange } = this.group.progress[index]!;
+    // Another program's reset can send a shared client id back to older records, which its control never reads.
+    const owedFrom =
+      wasOutOfRange && this.group.settings.sharedId !== undefined ? Math.max(from, controlPosition!) : from;
+    if (canCommit && !this.#world.hasCatalogFailed && commit > owedFrom && !isProgramsCommit)
       this.#world.fail(this.name, `it reads ${index} from ${from}, but Winnow has committed ${commit}`);
     const isFresh = this.group.progress[index]!.committedAtMs === 0;
     if (this.#isUndisturbed && canCommit && isFresh && !coordinator.commits.has(this.group.keyOf(index)))
