@@ -76,15 +76,24 @@ export function referencePolled(bytes: Uint8Array, options: ReferenceOptions): R
   return readFrames(bytes, 16, view.getUint32(12, true), { ...options, sealed: true });
 }
 
+/** True for one object with its closing brace. Strings and inner objects are replaced by a word first. */
+function isClosedObject(line: string): boolean {
+  if (!/^[ \t\r]*\{[ \t\r]*["}]/.test(line)) return false;
+  let rest = line.replaceAll(/"(?:[^"\\]|\\.)*"/gs, 'text');
+  while (/^[^{]*\{.*\{[^{}"]*\}/s.test(rest)) rest = rest.replace(/(?<=\{.*)\{[^{}"]*\}/s, 'object');
+  return /^[ \t\r]*\{[^{}"]*\}[ \t\r]*$/.test(rest);
+}
+
 /** `ndjson`, by splitting the bytes as if they were Latin-1 text. */
 export function referenceNdjson(bytes: Uint8Array, options: ReferenceOptions): ReferenceResult {
   const lines = Buffer.from(bytes).toString('latin1').split('\n');
   const open = lines.pop()!;
   const frames = lines.filter((line) => /[^ \t\r]/.test(line)).map((line) => line.replace(/\r$/, ''));
-  if (options.sealed && /[^ \t\r]/.test(open)) frames.push(open);
+  const isEnded = options.sealed || isClosedObject(open);
+  if (isEnded && /[^ \t\r]/.test(open)) frames.push(open);
   return {
     offsets: frames.map((_, index) => options.baseOffset + index),
     frames: frames.map((line) => new Uint8Array(Buffer.from(line, 'latin1'))),
-    ending: options.sealed || open === '' ? 'end' : `torn ${open.length}`,
+    ending: isEnded || open === '' ? 'end' : `torn ${open.length}`,
   };
 }

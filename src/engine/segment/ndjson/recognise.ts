@@ -12,22 +12,22 @@ export function isText({ bytes }: SegmentHead): boolean {
 }
 
 const [QUOTE, BACKSLASH, OPEN_BRACE, CLOSE_BRACE] = Buffer.from('"\\{}');
-const SPACE = 0x20;
+const WHITE_SPACE: ReadonlySet<number> = new Set(Buffer.from(' \t\r\n'));
 
 /**
  * True if the line is one JSON object with its closing brace, so that a writer can only add the newline. Other values
  * may be the start of a longer line, as `12` is of `123`, and `[1]` of `[1] started`. It doesn't validate the object.
  */
 export function isWholeObject(line: Uint8Array): boolean {
-  const start = line.findIndex((byte) => byte > SPACE);
-  const second = line.find((byte, at) => at > start && byte > SPACE);
+  const start = line.findIndex((byte) => !WHITE_SPACE.has(byte));
+  const second = line.find((byte, at) => at > start && !WHITE_SPACE.has(byte));
   if (line[start] !== OPEN_BRACE || (second !== QUOTE && second !== CLOSE_BRACE)) return false;
   for (let at = start, depth = 0, isInString = false; at < line.length; at++) {
     const byte = line[at];
     if (byte === QUOTE) isInString = !isInString;
     else if (isInString) at += Number(byte === BACKSLASH);
     else if (byte === OPEN_BRACE) depth += 1;
-    else if (byte === CLOSE_BRACE && --depth === 0) return line.subarray(at + 1).every((rest) => rest <= SPACE);
+    else if (byte === CLOSE_BRACE && --depth === 0) return line.subarray(at + 1).every((rest) => WHITE_SPACE.has(rest));
   }
   return false;
 }
