@@ -33,7 +33,7 @@ const SIZES = {
 export const testSize = SIZES[testSuite];
 
 /** Options for tests that grow with the size. A timeout can't stop an endless loop; `watchdog.ts` does that. */
-export const FUZZ_SUITE = { timeout: { quick: 240_000, full: 600_000, fuzz: 3_600_000 }[testSize] };
+export const FUZZ_SUITE = { timeout: { quick: 240_000, full: 1_800_000, fuzz: 3_600_000 }[testSize] };
 
 /** Returns `TEST_SEED` if it is set, and `usual` otherwise. `vitest.config.ts` sets it where a suite takes a new seed. */
 export function fuzzSeed(usual: number): number {

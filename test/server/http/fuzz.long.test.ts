@@ -47,7 +47,7 @@ const KINDS: readonly ShotKind[] = [
 const CLIENTS = 12;
 
 /** Statuses that the contract keeps beside those of the catalogue. */
-const KEPT_STATUSES = [405, 406, 408, 415, 431];
+const KEPT_STATUSES = [405, 406, 408, 415, 426, 431];
 
 let service: TestService;
 let removeCatalog: () => Promise<void>;

@@ -14,6 +14,9 @@ type Event = Record<string, unknown>;
 const TENANTS = times(20, (at) => `org${at}`);
 const FILTER = 'type == "order" && total > 5 && region != "us" && (!has(audience) || audience != "staff")';
 
+/** Fixed, because some seeds leave a tenant fewer than the four orders that the watch needs from before a change. */
+const ALARM_SEED = 1;
+
 /** Returns a source of events. A refund and a quote differ from an order in only one or two members. */
 function producer(seed: number): () => Event {
   const random = new Seeded(seed);
@@ -81,7 +84,7 @@ describe('mixed events', FUZZ_SUITE, () => {
     ['a rename of a guarded field', renamed('audience', 'visibility'), both('"staff"', 'visibility')],
     ['a rename of a hidden field', renamed('email', 'contact'), FILTER, ['email', 'contact']],
   ])('have an alarm for only the tenant with %s, until its view is repaired', async (_, change, repaired, hide) => {
-    const [base, next] = [stage.base(), producer(fuzzSeed(1))];
+    const [base, next] = [stage.base(), producer(ALARM_SEED)];
     const views = await tenantViews(base);
     const changed = (event = next()): Event => (event['org'] === 'org7' ? change(event) : event);
     await expectLastingAlarm(base, views, [views[7]!], next, () => changed());
@@ -91,20 +94,20 @@ describe('mixed events', FUZZ_SUITE, () => {
   });
 
   it("have an alarm for only the tenant that renames the tenant's field", async () => {
-    const [base, next] = [stage.base(), producer(fuzzSeed(1))];
+    const [base, next] = [stage.base(), producer(ALARM_SEED)];
     const views = await tenantViews(base);
     const changed = (event = next()): Event => (event['org'] === 'org7' ? renamed('org', 'owner')(event) : event);
     await expectLastingAlarm(base, views, [views[7]!], next, () => changed());
   });
 
   it('have an alarm for a tenant without records too, if all tenants change', async () => {
-    const [base, next] = [stage.base(), producer(fuzzSeed(1))];
+    const [base, next] = [stage.base(), producer(ALARM_SEED)];
     const views = [...(await tenantViews(base)), await scene.view(base, filterOf('quiet'), true)];
     await expectLastingAlarm(base, views, views, next, () => renamed('total', 'amount')(next()));
   });
 
   it('have an alarm for an envelope with a type of its own, until the view is repaired', async () => {
-    const [base, next] = [stage.base(), producer(fuzzSeed(1))];
+    const [base, next] = [stage.base(), producer(ALARM_SEED)];
     const view = await scene.view(base, where('type == "order" && total > 5'));
     await expectLastingAlarm(base, [view], [view], next, () => wrapped(next()));
     const repaired = 'has(data) ? data.type == "order" && data.total > 5 : type == "order" && total > 5';

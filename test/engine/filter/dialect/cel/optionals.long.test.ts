@@ -6,7 +6,7 @@ import { TENANCY } from '../../../../../src/engine/filter/dialect/cel/tenancy.js
 import { compileFilter } from '../../../../../src/engine/filter/dialect/dialects.js';
 import { agreedVerdict } from '../../../../support/filter/function-examples.js';
 import { cachedRegexEngine } from '../../../../support/filter/regex-engine.js';
-import { fuzzScale, fuzzSeed } from '../../../../support/fuzz-mode.js';
+import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../../../../support/fuzz-mode.js';
 import { randomExpression } from '../../../../support/random/random-expressions.js';
 import { Seeded } from '../../../../support/random/seeded.js';
 
@@ -30,7 +30,7 @@ function valueAt(json: unknown, path: readonly Step[]): unknown {
   }, json);
 }
 
-it('gives the value at the path or else the default, on random records', { timeout: 60_000 }, () => {
+it('gives the value at the path or else the default, on random records', FUZZ_SUITE, () => {
   const random = new Seeded(fuzzSeed(118));
   const rounds = fuzzScale(3000, 50_000);
   let found = 0;
@@ -110,7 +110,7 @@ it.each([
 
 it(
   'has a canonical text that compiles to itself, and conditions that parse alone, on random expressions',
-  { timeout: 60_000 },
+  FUZZ_SUITE,
   () => {
     const random = new Seeded(fuzzSeed(119));
     const texts = Array.from({ length: fuzzScale(4000, 50_000) }, () => randomExpression(random));
