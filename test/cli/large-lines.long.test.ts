@@ -16,7 +16,7 @@ it.each(
     ['a blank line', 0, 'stop', 0, 110, 'next offset 110000'],
     ['a broken line', 1, 'stop', 2, 70, 'malformed at offset 70000'],
     ['a huge line that is dropped', 9 << 20, 'drop', 0, 110, 'next offset 110001'],
-    ['a line too long for a reply', 9 << 20, 'pass', 2, 70, 'oversized_record at offset 70000'],
+    ['a huge line that is passed', 9 << 20, 'pass', 0, 111, 'next offset 110001'],
     ['a line too long to read', FRAME_BYTES_MAX + 1, 'drop', 2, 70, 'at byte 70000003, after offset 69999'],
   ] as const),
 )('one thread and two agree on %s deep in a file', async (_, lineBytes, policy, code, matches, error) => {

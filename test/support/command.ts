@@ -19,11 +19,16 @@ export interface Ended {
  */
 export function winnow(parts: readonly string[], input: string | Uint8Array = '', cwd?: string): Promise<Ended> {
   return new Promise((resolve, reject) => {
-    const child = execFile(process.execPath, [MAIN, ...parts], { timeout: TIMEOUT_MS, cwd }, (fault, out, error) => {
-      const code = fault === null ? 0 : fault.code;
-      if (typeof code === 'number') resolve({ code, out, error });
-      else reject(fault);
-    });
+    const child = execFile(
+      process.execPath,
+      [MAIN, ...parts],
+      { timeout: TIMEOUT_MS, cwd, maxBuffer: Infinity },
+      (fault, out, error) => {
+        const code = fault === null ? 0 : fault.code;
+        if (typeof code === 'number') resolve({ code, out, error });
+        else reject(fault);
+      },
+    );
     // A command may end before it has read its input.
     child.stdin!.on('error', () => undefined).end(input);
   });

@@ -39,7 +39,8 @@ export function keptMatches(
     conditions.begin(writer.bytes, 0, writer.length, 0, 0);
     const truth = conditions.truthOf(0);
     // A column doesn't keep the order of members, so it leaves an object's text, type or keys to the record.
-    return truth === FAULTED && /\b(?:string|format|join|filter|map|type)\(/.test(labelOf(filter.root))
+    // It also leaves a pattern that comes from the record, if compiling it is too much work.
+    return truth === FAULTED && /\b(?:string|format|join|filter|map|type|matches)\(/.test(labelOf(filter.root))
       ? null
       : truth === MATCH;
   });

@@ -247,7 +247,7 @@ function wellFormed(text: string): string {
 
 function jsonIn(text: string): unknown {
   try {
-    return /^\s*[[{]/.test(text) ? JSON.parse(text) : undefined;
+    return /^\s*[[{]/.test(text) ? JSON.parse(text.replace(/^\ufeff/, '')) : undefined;
   } catch {
     return undefined;
   }

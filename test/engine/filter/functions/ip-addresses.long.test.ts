@@ -5,7 +5,7 @@ import { createCall, applyCall } from '../../../../src/engine/filter/functions/c
 import { calleeNamed } from '../../../../src/engine/filter/functions/table.js';
 import { agreedVerdict } from '../../../support/filter/function-examples.js';
 import { loweredIn } from '../../../support/filter/languages.js';
-import { fuzzScale, fuzzSeed } from '../../../support/fuzz-mode.js';
+import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../../../support/fuzz-mode.js';
 import { randomIpTexts } from '../../../support/random/random-addresses.js';
 import { Seeded } from '../../../support/random/seeded.js';
 
@@ -61,7 +61,7 @@ json.dump([answer(*call) for call in json.load(sys.stdin)], sys.stdout)
 
 const OF_ADDRESS = 'ip family isLoopback isUnspecified isLinkLocalUnicast isGlobalUnicast ip.isCanonical'.split(' ');
 
-it("agrees with Python's ipaddress on random texts", { timeout: 60_000 }, () => {
+it("agrees with Python's ipaddress on random texts", FUZZ_SUITE, () => {
   const random = new Seeded(fuzzSeed(118));
   const calls = Array.from({ length: fuzzScale(40_000, 100_000) }, () => randomIpTexts(random)).flatMap(
     ({ address, range, otherRange }) => [
@@ -84,7 +84,7 @@ it("agrees with Python's ipaddress on random texts", { timeout: 60_000 }, () => 
   }
 });
 
-it('gives the same verdicts in every evaluator on random texts', { timeout: 60_000 }, () => {
+it('gives the same verdicts in every evaluator on random texts', FUZZ_SUITE, () => {
   const random = new Seeded(fuzzSeed(119));
   const filters = [
     'cidr(range).containsIP(ip(address))',
