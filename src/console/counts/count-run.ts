@@ -76,7 +76,10 @@ export class CountRun {
     });
   }
 
-  /** If times are out of order, the range's ends suggest more intervals than the service keeps. Outliers are ignored. */
+  /**
+   * Restarts the count with longer intervals if the matches span more time than the first and last record suggested, as
+   * after `cat app.log app.log.1`. The earliest and the latest tenth of the intervals are ignored, as possible outliers.
+   */
   #widenIntervals({ intervals, everyMs }: MatchCounts): void {
     const starts = intervals.flatMap(({ startMs }) => (startMs > 0 ? startMs : [])).toSorted((a, b) => a - b);
     const outliers = Math.floor(starts.length / 10);

@@ -158,7 +158,7 @@ function Item(props: ItemProps): VNode {
   const { path } = field;
   const { records = 0, top_values = [], is_approximate } = figures ?? {};
   const isId = figures !== undefined && isLikeId(figures);
-  // The sample and the counts list equally frequent values in different orders. No row may move as it is clicked.
+  // Ties are sorted by value, or equally frequent values would swap places under the pointer when the counts arrive.
   const top = isId ? [] : top_values.toSorted((a, b) => b.records - a.records || a.value.localeCompare(b.value));
   const types = typesOf(field);
   const isColumn = columns.includes(path);

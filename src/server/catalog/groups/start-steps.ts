@@ -120,6 +120,7 @@ function answer(table: NoteTable, fetch: OffsetFetch, asked: AskedPartition): nu
   const offset = unsaved.length > 0 ? Math.min(...unsaved) : (commit ?? inheritedOffsetOf(table, asker, asked));
   const began = notes.find((note) => note.began !== undefined)?.began;
   const due = own !== undefined && isDue(own, table.nowMs) ? own.due : undefined;
+  // A running member is already reading, so it counts as inside the log even if the log's start is unknown.
   const isBelowLog = log === undefined && !isRunning ? undefined : (offset ?? Infinity) < (log?.start ?? 0);
   const fresh = { ...asker, topic, partition, askedAtMs: table.nowMs, due, offset, overtaken, log, isBelowLog };
   if (commit !== undefined && offset === commit) {

@@ -1,7 +1,7 @@
 /**
  * Shows a ListOffsets reply to `fetch-side.ts`, and lowers the answers with which a reset would skip matches.
  *
- * Invariant: an answer is only ever lowered, and only the log's start itself is ever lowered below that start.
+ * Invariant: an answer is only ever lowered, and an answer for the end or for a time stays inside the log.
  */
 import { KAFKA_ERRORS } from '../../../connectors/kafka/protocol/error-codes.js';
 import type { ValueOf } from '../../../connectors/kafka/protocol/fields.js';

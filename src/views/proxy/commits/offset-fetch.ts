@@ -94,8 +94,8 @@ async function answerConsumer(
     throw new Unanswered("the catalog hasn't said which topics are views");
   if (!side.noteTopics(group, [...topics.keys()])) return undefined;
   const { keeper, client } = side.options;
-  // Such a client is moved to the log's start now. If that start is unknown, or moves on before the client has asked for
-  // it, `fetch-side.ts` gives the client its commit as the start.
+  // A client such as sarama resets if its commit is below the log's start, so the commit is raised to that start. If the
+  // start is unknown, or retention moves it meanwhile, `fetch-side.ts` reports the commit as the start instead.
   const isRaised = mayCheckCommit(client.software);
   const asked: AskedPartition[] = [];
   for (const [topic, { partitions }] of topics) {
